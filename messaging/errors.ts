@@ -3,6 +3,7 @@
  * from this table; docs/errors.md is generated from it.
  */
 import * as z from 'zod';
+import { plainWords } from './schema-problem.js';
 
 interface ErrorEntry {
   readonly meaning: string;
@@ -340,7 +341,7 @@ export function validate<Schema extends z.ZodType>(
   code: ErrorCode,
   what: string,
 ): z.output<Schema> {
-  const parsed = schema.safeParse(value);
+  const parsed = schema.safeParse(value, plainWords);
   if (parsed.success) return parsed.data;
   const { issues } = parsed.error;
   const version = issues.find((each) => each.path[0] === 'v' && each.code === 'custom');

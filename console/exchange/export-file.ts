@@ -7,6 +7,7 @@ import { stringify } from 'yaml';
 import * as z from 'zod';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
 import { positionSchema } from '../../messaging/position.js';
+import { firstProblem, plainWords } from '../../messaging/schema-problem.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
 import { specValues } from '../state/words/spec-values.js';
 import { exactNumber, invisibleCause, parseYaml } from '../typed-yaml.js';
@@ -121,13 +122,13 @@ export function readExport(documents: readonly unknown[], where: string): Export
       'Import it with the version of quorate that wrote it, or a newer one.',
     );
   }
-  const head = headSchema.safeParse(first);
-  if (!head.success) throw invalidImport(`${where}: ${firstIssue(head.error)}`);
+  const head = headSchema.safeParse(first, plainWords);
+  if (!head.success) throw invalidImport(`${where}: ${firstProblem(head.error, 'the file')}`);
   const inside = z.looseObject({ entities: z.array(z.unknown()) }).safeParse(first);
   const entities = (inside.success ? inside.data.entities : others).map((each, at) => {
-    const parsed = entitySchema.safeParse(each);
+    const parsed = entitySchema.safeParse(each, plainWords);
     if (parsed.success) return { ...parsed.data, spec: specValues(parsed.data.spec) };
-    throw invalidImport(`${where}: entity ${at + 1}: ${firstIssue(parsed.error)}`);
+    throw invalidImport(`${where}: entity ${at + 1}: ${firstProblem(parsed.error, 'the entity')}`);
   });
   const found = entitiesSha256(entities);
   if (found !== head.data.entitiesSha256) {
@@ -140,9 +141,4 @@ export function readExport(documents: readonly unknown[], where: string): Export
     );
   }
   return { head: head.data, entities };
-}
-
-function firstIssue(error: z.ZodError): string {
-  const [issue] = error.issues;
-  return `${issue?.path.map(String).join('.') || 'the whole'}: ${issue?.message ?? 'invalid'}`;
 }

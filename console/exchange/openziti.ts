@@ -8,6 +8,7 @@
  */
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
+import { firstProblem, plainWords } from '../../messaging/schema-problem.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
 import { asNumber, asText, asTruth } from '../state/words/spec-values.js';
 import { invalidImport } from './invalid-import.js';
@@ -110,7 +111,7 @@ export function isOpenZiti(documents: readonly unknown[]): boolean {
 
 /** @throws QuorateError `import-invalid` if a list does not have OpenZiti's form */
 export function readOpenZiti(documents: readonly unknown[], where: string): Source {
-  const file = fileSchema.safeParse(documents[0]);
+  const file = fileSchema.safeParse(documents[0], plainWords);
   if (!file.success) throw malformed(where, file.error);
   const source = new Translation(file.data, where).source();
   refusePart(file.data, where);
@@ -176,7 +177,7 @@ class Translation {
   }
 
   #list<Schema extends z.ZodType>(key: string, schema: Schema): readonly z.output<Schema>[] {
-    const parsed = z.array(schema).nullish().safeParse(this.#file[key]);
+    const parsed = z.array(schema).nullish().safeParse(this.#file[key], plainWords);
     if (!parsed.success) throw malformed(`${this.#where}: ${key}`, parsed.error);
     return parsed.data ?? [];
   }
@@ -358,10 +359,8 @@ class Translation {
 }
 
 function malformed(where: string, error: z.ZodError): Error {
-  const [issue] = error.issues;
-  const path = issue?.path.map(String).join('.') ?? '';
   return invalidImport(
-    `${where}: ${path === '' ? 'the whole' : path}: ${issue?.message ?? 'invalid'}`,
+    `${where}: ${firstProblem(error, 'the content')}`,
     'Give a file as `quorate export` or `ziti ops export` writes it.',
   );
 }

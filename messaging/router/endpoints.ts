@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
+import { firstProblem, plainWords } from '../schema-problem.js';
 import { type Endpoint, type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
 
 /** The rule by which a list was refused. */
@@ -44,14 +45,8 @@ const addressPattern = /^(?:[a-z]+:\/\/)?[^\s/,]+$/i;
  * @param cluster the name of the cluster that the router belongs to
  */
 export function decideEndpoints(held: EndpointList | null, incoming: unknown, cluster: string): EndpointDecision {
-  const loose = looseListSchema.safeParse(incoming);
-  if (!loose.success) {
-    const issue = loose.error.issues[0];
-    return refuse(
-      'undecodable',
-      `it is not valid: ${issue?.path.map(String).join('.') || 'the whole'}: ${issue?.message ?? 'invalid'}`,
-    );
-  }
+  const loose = looseListSchema.safeParse(incoming, plainWords);
+  if (!loose.success) return undecodable(loose.error);
   const { v, controllers, position } = loose.data;
   if (v < supportedVersions.min || v > supportedVersions.max)
     return refuse('unsupported-version', `it has version ${v}`);
@@ -59,8 +54,8 @@ export function decideEndpoints(held: EndpointList | null, incoming: unknown, cl
     return refuse('other-cluster', `it belongs to the cluster ${loose.data.cluster}, not ${cluster}`);
   const broken = brokenEntry(controllers);
   if (broken !== null) return broken;
-  const strict = endpointListSchema.safeParse(incoming);
-  if (!strict.success) return refuse('undecodable', strict.error.issues[0]?.message ?? 'invalid');
+  const strict = endpointListSchema.safeParse(incoming, plainWords);
+  if (!strict.success) return undecodable(strict.error);
   const list = asEndpointList(strict.data);
   if (list === null) return refuse('empty', 'it names no controller');
   return held === null ? { decision: 'accept', list } : compare(held, list, formatPosition(position));
@@ -128,4 +123,8 @@ export function serversOf(list: EndpointList | null, configured: readonly string
     .flatMap((each: Endpoint) => each.addresses)
     .filter((address) => address.trim() !== '');
   return [...new Set([...learned, ...configured])];
+}
+
+function undecodable(error: z.ZodError): EndpointDecision {
+  return refuse('undecodable', `it is not valid: ${firstProblem(error, 'the list')}`);
 }

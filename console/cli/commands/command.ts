@@ -4,6 +4,7 @@
  */
 import type { z } from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { plainWords } from '../../../messaging/schema-problem.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
 import type { Completes, SettingTable, SettingValues } from '../config/setting.js';
 import { type Target, targetText } from '../config/target.js';
@@ -139,7 +140,7 @@ function resolveArguments(
     if (each.required === true && rest.length === 0)
       throw usageError(`${each.placeholder} is missing: ${each.describe}`, help);
     next += each.repeatable === true ? rest.length : 1;
-    const parsed = each.schema.safeParse(raw);
+    const parsed = each.schema.safeParse(raw, plainWords);
     if (!parsed.success) {
       const issue = parsed.error.issues[0];
       throw usageError(`${each.placeholder}: ${JSON.stringify(raw)} ${issue?.message ?? 'is not valid'}`, help);

@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { firstProblem, plainWords } from '../../../messaging/schema-problem.js';
 import { readTextFile } from '../../../messaging/text-file.js';
 import { invisibleCause, parseYaml } from '../../typed-yaml.js';
 import { userFolder } from '../../user-folders.js';
@@ -77,13 +78,9 @@ export function readContexts(path: string): Contexts {
   } catch (error) {
     throw invisibleCause(text, path) ?? unreadable(path, 'it is not valid YAML', error);
   }
-  const parsed = fileSchema.safeParse(given);
+  const parsed = fileSchema.safeParse(given, plainWords);
   if (parsed.success) return { current: parsed.data.current, byName: parsed.data.contexts };
-  const [issue] = parsed.error.issues;
-  throw (
-    invisibleCause(text, path) ??
-    unreadable(path, `${issue?.path.map(String).join('.') ?? ''}: ${issue?.message ?? 'invalid'}`)
-  );
+  throw invisibleCause(text, path) ?? unreadable(path, firstProblem(parsed.error, 'the content'));
 }
 
 export function writeContexts(path: string, { current, byName }: Contexts): void {

@@ -1,5 +1,6 @@
 /** Resolves settings: flag, then environment variable, then config file, then default. Errors name the source. */
 import { QuorateError } from '../../../messaging/errors.js';
+import { plainWords } from '../../../messaging/schema-problem.js';
 import type { ConfigFile } from './file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
 
@@ -29,7 +30,7 @@ export function resolveSettings<Table extends SettingTable>(table: Table, source
       });
       continue;
     }
-    const parsed = setting.schema.safeParse(given?.raw);
+    const parsed = setting.schema.safeParse(given?.raw, plainWords);
     if (parsed.success) values[name] = parsed.data;
     else problems.push({ message: describeProblem(setting, given, parsed.error.issues[0]), remedy: remedyOf(setting) });
   }

@@ -4,6 +4,7 @@
 import { parseAllDocuments, stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { firstProblem, plainWords } from '../../../messaging/schema-problem.js';
 import {
   type Entity,
   type EntityPatch,
@@ -52,13 +53,10 @@ function documentsIn(source: string, where: string): readonly EntityDocument[] {
     const content: unknown = document.toJS();
     // Behind a last `---`, for example.
     if (content === null) return [];
-    const result = documentSchema.safeParse(content);
+    const result = documentSchema.safeParse(content, plainWords);
     if (result.success) return typedFields(result.data);
-    const [issue] = result.error.issues;
     const at = documents.length > 1 ? `, document ${index + 1}` : '';
-    throw invalid(
-      `${where}${at}: ${issue?.path.map(String).join('.') || 'the document'}: ${issue?.message ?? 'invalid'}`,
-    );
+    throw invalid(`${where}${at}: ${firstProblem(result.error, 'the document')}`);
   });
   if (parsed.length === 0) throw invalid(`${where} is empty`);
   return parsed;

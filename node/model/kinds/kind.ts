@@ -1,6 +1,7 @@
 /** Defines kinds of entities, and the field types that they share. */
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/index.js';
+import { plainWords } from '../../../messaging/schema-problem.js';
 import type { EntityReference } from '../store.js';
 
 export type Spec = Readonly<Record<string, unknown>>;
@@ -41,7 +42,7 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
     plural,
     summary,
     fields,
-    parseSpec: (spec) => accept(kind, schema.safeParse(spec)),
+    parseSpec: (spec) => accept(kind, schema.safeParse(spec, plainWords)),
     parsePatch: (patch) => parsePatch(kind, fields, patch),
     // A stored spec went through `parseSpec` before it was proposed.
     references: references === undefined ? noReferences : (spec) => references(spec as z.output<z.ZodObject<Fields>>),
@@ -56,13 +57,9 @@ function parsePatch(kind: string, fields: Readonly<Record<string, z.ZodType>>, p
   for (const [name, value] of Object.entries(patch)) {
     const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (field === undefined) throw invalid(kind, name, 'is not a known field');
-    const result = field.safeParse(value === null ? undefined : value);
+    const result = field.safeParse(value === null ? undefined : value, plainWords);
     if (!result.success)
-      throw invalid(
-        kind,
-        name,
-        value === null ? 'is required and has no default' : firstIssue(result.error, []).message,
-      );
+      throw invalid(kind, name, value === null ? 'is required and has no default' : firstIssue(result.error).message);
     parsed.push([name, result.data ?? null]);
   }
   return Object.fromEntries(parsed);
@@ -70,16 +67,15 @@ function parsePatch(kind: string, fields: Readonly<Record<string, z.ZodType>>, p
 
 function accept(kind: string, result: { success: true; data: Spec } | { success: false; error: z.ZodError }): Spec {
   if (result.success) return result.data;
-  const { path, message } = firstIssue(result.error, []);
+  const { path, message } = firstIssue(result.error);
   throw invalid(kind, path, message);
 }
 
-function firstIssue(error: z.ZodError, prefix: readonly string[]): { readonly path: string; readonly message: string } {
+function firstIssue(error: z.ZodError): { readonly path: string; readonly message: string } {
   const issue = error.issues[0];
-  if (issue === undefined) return { path: prefix.join('.'), message: 'is invalid' };
-  if (issue.code === 'unrecognized_keys')
-    return { path: [...prefix, issue.keys[0] ?? ''].join('.'), message: 'is not a known field' };
-  return { path: [...prefix, ...issue.path.map(String)].join('.'), message: issue.message };
+  if (issue === undefined) return { path: '', message: 'is invalid' };
+  if (issue.code === 'unrecognized_keys') return { path: issue.keys[0] ?? '', message: 'is not a known field' };
+  return { path: issue.path.map(String).join('.'), message: issue.message };
 }
 
 export function invalid(kind: string, field: string, message: string): QuorateError {
