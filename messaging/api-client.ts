@@ -4,10 +4,11 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { asRequestError, type Msg, type NatsConnection, NatsEvents } from './connection.js';
+import { asRequestError, NatsEvents } from './connection.js';
 import { isErrorCode, isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
 import { protocolVersion } from './protocol.js';
+import type { Msg, NatsConnection } from './released-connection.js';
 import {
   type ApiParams,
   type ApiResult,
@@ -142,7 +143,7 @@ export function createApiClient(
     watched = true;
     connection.subscribe(subjects.event('cluster.leadership.gained'), {
       callback: (error, message) => {
-        const event = error === null ? eventSchema.safeParse(jsonOf(message), readOnce) : undefined;
+        const event = error === null ? eventSchema.safeParse(parseJson(message), readOnce) : undefined;
         const term = event?.success === true && 'term' in event.data ? event.data.term : undefined;
         if (term === undefined || term === lastTerm) return;
         lastTerm = term;
@@ -281,7 +282,7 @@ export function createApiClient(
     const subscription = connection.subscribe(subject, {
       callback: (error, message) => {
         if (error !== null) return;
-        const parsed = schema.safeParse(jsonOf(message));
+        const parsed = schema.safeParse(parseJson(message));
         if (parsed.success && isFrom(message, parsed.data)) handler(parsed.data);
         else undecodable += 1;
       },
@@ -295,7 +296,7 @@ export function createApiClient(
     try {
       const answers = await connection.requestMany(subjects.api('all', from, 'status.get'), body, { maxWait: waitMs });
       for await (const message of answers) {
-        const response = apiResponseSchema.safeParse(jsonOf(message), readOnce);
+        const response = apiResponseSchema.safeParse(parseJson(message), readOnce);
         const status =
           response.success && response.data.ok ? nodeStatusSchema.safeParse(response.data.result, readOnce) : undefined;
         if (status?.success !== true) {
@@ -356,11 +357,9 @@ function targetOf(verb: ApiVerb): string {
 }
 
 /** Undecodable input becomes undefined, which no schema accepts. */
-export function parseJson(message: Msg): unknown {
-  return jsonOf(message);
-}
-
-function jsonOf(message: ForeignMessage): unknown {
+export function parseJson(message: Msg): unknown;
+export function parseJson(message: ForeignMessage): unknown;
+export function parseJson(message: ForeignMessage): unknown {
   try {
     return message.json();
   } catch {

@@ -31,11 +31,6 @@ export const NatsEvents = {
 } as const satisfies Readonly<Record<string, Status['type']>>;
 export type NatsEvents = (typeof NatsEvents)[keyof typeof NatsEvents];
 
-/** @deprecated The client library no longer has services; controllers answer `$SRV` by themselves. */
-export interface Service {
-  stop(): Promise<unknown>;
-}
-
 export interface ConnectionOptions {
   /** `nats://host:port`, `tls://host:port` or `host:port`. */
   readonly servers: readonly string[];
@@ -80,7 +75,7 @@ const refusedWaitMs = 2_000;
 const refusalsMax = 2;
 
 /** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
-export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
+export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
   try {
     const connection = await connectAs(options);
     void watchOver(connection, options.provenEveryMs ?? provenEveryMs);
@@ -169,7 +164,7 @@ function untilRefused(): FirstConnectFn {
   };
 }
 
-function toNatsOptions(options: ConnectionOptions): NatsOptions {
+export function toNatsOptions(options: ConnectionOptions): NatsOptions {
   const tls = options.tls ?? (options.servers.some(asksForTls) ? {} : undefined);
   const servers = options.inOrder === true ? ownFirst(options.servers) : options.servers;
   return {
@@ -240,7 +235,7 @@ function seedAuthenticator(path: string): NatsOptions['authenticator'] {
   };
 }
 
-function asConnectionError(error: unknown, servers: readonly string[]): QuorateError {
+export function asConnectionError(error: unknown, servers: readonly string[]): QuorateError {
   if (error instanceof QuorateError) return error;
   const where = servers.join(', ');
   const reason = error instanceof Error ? error.message : String(error);

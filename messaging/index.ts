@@ -4,7 +4,12 @@
  * in; nothing here knows how a controller works.
  */
 export * from './api-client.js';
-export * from './connection.js';
+export {
+  asRequestError,
+  type ConnectionOptions,
+  type NatsConnection as Connection,
+  openConnection,
+} from './connection.js';
 export * from './entity-hash.js';
 export * from './errors.js';
 export * from './feature-gates.js';
@@ -17,7 +22,7 @@ export * from './position.js';
 export * from './protocol.js';
 export * from './raft-codec.js';
 export * from './recovery.js';
-export { connectNats, type NatsConnection } from './released-connection.js';
+export * from './released-connection.js';
 export * from './router/index.js';
 export * from './schemas/api.js';
 export * from './schemas/changes.js';

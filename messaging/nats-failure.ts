@@ -24,6 +24,8 @@ const failures: Readonly<Record<string, NatsFailure>> = {
   TIMEOUT: 'timeout',
   MAX_PAYLOAD_EXCEEDED: 'too-large',
   PERMISSIONS_VIOLATION: 'not-permitted',
+  AUTHORIZATION_VIOLATION: 'unknown-credentials',
+  AUTHENTICATION_EXPIRED: 'unknown-credentials',
 };
 
 export function natsFailureOf(error: unknown): NatsFailure {

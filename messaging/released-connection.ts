@@ -1,79 +1,45 @@
 /**
- * The connection to NATS as this package hands it to applications. Release 0.1.0 stood on version 2 of the client library, whose
- * connections reported `data` with each status and codes with each error. Programs that read these keep working.
+ * The connection to NATS of release 0.1.0, for programs that were written against it. It is a connection of version 2 of the
+ * client library, whose statuses, errors, services and JetStream differ from those of its successor. Quorate itself never uses it.
  */
-import type { NatsConnection as ClientConnection, Status } from 'nats';
-import { type ConnectionOptions, connectNats as connect } from './connection.js';
-import { denialOf, type NatsFailure, natsFailureOf } from './nats-failure.js';
+import { isIP } from 'node:net';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { connect, type NatsConnection, type ConnectionOptions as NatsOptions } from 'nats-2';
+import { asConnectionError, type ConnectionOptions, openConnection, toNatsOptions } from './connection.js';
+import { hostOf } from './security.js';
 
-/** What version 2 of the client library reported beside `type`. */
-export interface ReleasedStatus {
-  /** @deprecated Read the field that belongs to the `type`, such as `server` or `error`. */
-  readonly data: string | number | { readonly added: string[]; readonly deleted: string[] };
-  /** @deprecated Read `error`. */
-  readonly permissionContext?: { readonly operation: string; readonly subject: string };
-}
+export type { Msg, NatsConnection, Service, Subscription } from 'nats-2';
+export { Events as NatsEvents, headers as natsHeaders } from 'nats-2';
 
-export interface NatsConnection extends Omit<ClientConnection, 'status'> {
-  status(): AsyncIterable<Status & ReleasedStatus>;
-}
+/** The library takes a server for dead after two pings without an answer. */
+const pingIntervalMs = 2_000;
 
-/** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
+/**
+ * @deprecated Use `openConnection`: this connection may take a minute to leave a NATS server that hangs.
+ * @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`.
+ */
 export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
-  const connection = await connect(options);
-  const released: Pick<NatsConnection, 'status' | 'request'> = {
-    status: () => withData(connection.status()),
-    request: (...args) =>
-      connection.request(...args).catch((error: unknown) => {
-        throw withCode(error);
-      }),
-  };
-  return new Proxy(connection, {
-    get(target, name) {
-      if (name === 'status' || name === 'request') return released[name];
-      const value: unknown = Reflect.get(target, name);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  }) as NatsConnection;
+  const waits = options.waitForServer === true;
+  // Refused credentials must end the first attempt and no later one. Version 2 has no setting for that, so try them first.
+  if (waits || options.waitMs !== undefined) await (await openConnection(options)).close();
+  // The successor's types also allow forms that are not used here, such as asynchronous authenticators.
+  const { tls, ...common } = toNatsOptions(options) as NatsOptions;
+  return connect({
+    ...common,
+    tls: tls && Object.assign(tls, { checkServerIdentity: identityCheckFor(options.servers) }),
+    waitOnFirstConnect: waits,
+    ignoreAuthErrorAbort: waits,
+    pingInterval: pingIntervalMs,
+  }).catch((error: unknown) => {
+    throw asConnectionError(error, options.servers);
+  });
 }
 
-async function* withData(statuses: AsyncIterable<Status>): AsyncGenerator<Status & ReleasedStatus> {
-  for await (const status of statuses) yield { ...status, ...releasedStatusOf(status) };
-}
-
-export function releasedStatusOf(status: Status): ReleasedStatus {
-  switch (status.type) {
-    case 'disconnect':
-    case 'reconnect':
-    case 'ldm':
-      return { data: status.server };
-    case 'update':
-      return { data: { added: status.added ?? [], deleted: status.deleted ?? [] } };
-    case 'error': {
-      const denial = denialOf(status.error);
-      return { data: codeOf(status.error), ...(denial === undefined ? {} : { permissionContext: denial }) };
-    }
-    case 'ping':
-      return { data: String(status.pendingPings) };
-    default:
-      return { data: '' };
-  }
-}
-
-/** Codes of version 2 of the client library. */
-const codes: Readonly<Record<NatsFailure, string>> = {
-  'no-responders': '503',
-  timeout: 'TIMEOUT',
-  'too-large': 'MAX_PAYLOAD_EXCEEDED',
-  'not-permitted': 'PERMISSIONS_VIOLATION',
-  'unknown-credentials': 'AUTHORIZATION_VIOLATION',
-  other: 'UNKNOWN_ERROR',
-};
-
-function codeOf(error: unknown): string {
-  return codes[natsFailureOf(error)];
-}
-
-function withCode(error: unknown): unknown {
-  return error instanceof Error && !('code' in error) ? Object.assign(error, { code: codeOf(error) }) : error;
+/** For an IP address, version 2 asks for a certificate of "localhost". Accept one of an address that was given, too. */
+function identityCheckFor(servers: readonly string[]) {
+  const addresses = servers.map(hostOf).filter((host) => isIP(host) !== 0);
+  return (host: string, certificate: PeerCertificate): Error | undefined =>
+    addresses.some((address) => checkServerIdentity(address, certificate) === undefined)
+      ? undefined
+      : checkServerIdentity(host, certificate);
 }

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { asRequestError, connectNats, type NatsConnection } from '../../messaging/connection.js';
+import { asRequestError, type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
@@ -72,12 +72,12 @@ function keyIn(seedFile: string): string {
   return pair.publicKey;
 }
 
-type Credentials = Parameters<typeof connectNats>[0];
+type Credentials = Parameters<typeof openConnection>[0];
 
 /** @throws QuorateError `nats-unreachable` if no server answers. */
 async function isTaken(own: Credentials): Promise<boolean> {
   try {
-    await (await connectNats(own)).close();
+    await (await openConnection(own)).close();
     return true;
   } catch (error) {
     if (toQuorateError(error).code === 'nats-refused') return false;
@@ -127,7 +127,7 @@ async function withToken(token: EnrolmentToken, directory: string, caFile: strin
   const file = join(directory, 'token.seed');
   write(file, `${token.seed}\n`);
   try {
-    return await connectNats({
+    return await openConnection({
       ...{ servers: token.servers, nkeySeedFile: file, tls: { caFile }, name: `quorate enrol ${token.router}` },
       inbox: subjectsOf(token.cluster).inbox('enrolment', token.router),
     });

@@ -3,7 +3,7 @@
  * folder of `quorate auth` is, because nats-server's configuration is written there.
  */
 import { createApiClient } from '../../messaging/api-client.js';
-import { connectNats, type Msg, type NatsConnection } from '../../messaging/connection.js';
+import { type Msg, type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { isPublicUserKey } from '../../messaging/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
@@ -35,7 +35,7 @@ export async function connectRegistrar(
   servers: readonly string[] = serversOf(deployment),
   waitForServer = false,
 ): Promise<NatsConnection> {
-  return connectNats({
+  return openConnection({
     servers,
     name: `quorate ${deployment.cluster} ${registrarName}`,
     nkeySeedFile: store.seedFile({ role: 'registrar', name: registrarName }),

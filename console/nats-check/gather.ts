@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
-import { type ConnectionOptions, connectNats, type NatsConnection, NatsEvents } from '../../messaging/connection.js';
+import { type ConnectionOptions, type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
 import { toQuorateError } from '../../messaging/errors.js';
 import { denialOf } from '../../messaging/nats-failure.js';
 import { isLoopback } from '../../messaging/security.js';
@@ -61,7 +61,7 @@ async function tryServer(
     return { url, isLoopback: onLoopback, probe: { ok: false, reason: reasonOf(error) }, connection: null };
   }
   try {
-    const connection = await connectNats({
+    const connection = await openConnection({
       ...options.connection,
       servers: [url],
       inbox: ownInbox(options),

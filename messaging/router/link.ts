@@ -1,7 +1,7 @@
 /** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
 import type { z } from 'zod';
 import { parseJson } from '../api-client.js';
-import { type ConnectionOptions, connectNats, type Msg, type NatsConnection, NatsEvents } from '../connection.js';
+import { type ConnectionOptions, type Msg, type NatsConnection, NatsEvents, openConnection } from '../connection.js';
 import { toQuorateError } from '../errors.js';
 import { entityChangeEventSchema } from '../schemas/events.js';
 import type { ModelChange } from '../schemas/model.js';
@@ -121,7 +121,7 @@ export class RouterLink {
     const { handlers, clock, connection: credentials, router, servers } = this.#options;
     this.#serversInUse = servers();
     try {
-      const connection = await connectNats({
+      const connection = await openConnection({
         ...credentials,
         servers: this.#serversInUse,
         name: `quorate-router-${router}`,

@@ -2,13 +2,13 @@
  * A cluster as the console hears it, with as many routers and events as are asked for: only what is said on NATS, so that the
  * benchmark measures the console. Run by `npm run bench:console` in a process of its own.
  */
-import { connectNats } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/connection.js';
 import { type QuorateEvent, type RouterView, subjectsOf } from '../../messaging/index.js';
 import { eventSubjectType } from '../../messaging/schemas/events.js';
 import { changeEvent, entityOf, progressOf, routerEvent, routerOf, services, statusOf } from '../console/fixtures.js';
 
 const [url = '', cluster = '', routerCount = '0', eventsPerSecond = '0'] = process.argv.slice(2);
-const connection = await connectNats({ servers: [url], name: 'world' });
+const connection = await openConnection({ servers: [url], name: 'world' });
 const subjects = subjectsOf(cluster);
 const controllers = ['n1', 'n2', 'n3'];
 const tickMs = 20;

@@ -7,7 +7,7 @@
 import { copyFileSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type ApiClient, connectNats, createApiClient, type Operation } from '../../messaging/index.js';
+import { type ApiClient, createApiClient, type Operation, openConnection } from '../../messaging/index.js';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';
 import { ended } from '../restore/support.js';
 import { entity } from '../storage/model-store-contract.js';
@@ -106,7 +106,7 @@ interface ClusterFigures {
 
 async function clusterFigures(file: SnapshotFile): Promise<ClusterFigures> {
   const nats = await startNatsServer();
-  const connection = await connectNats({ servers: [nats.url], name: 'bench' });
+  const connection = await openConnection({ servers: [nats.url], name: 'bench' });
   const api = createApiClient({ connection, cluster: 'bench', from: 'bench', timeoutMs: patienceMs });
   const directories = new Map(['n1', 'n2', 'n3'].map((id) => [id, temporaryDirectory(id)]));
   const reached = ['--cluster', 'bench', '--nats', nats.url];

@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ApiClient,
-  connectNats,
   createApiClient,
   type ModelChange,
+  openConnection,
   type Position,
 } from '../../messaging/index.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
@@ -66,7 +66,7 @@ export async function startChaos(seed: number, say: (line: string) => void): Pro
   });
   const connections = await Promise.all(
     Array.from({ length: clientConnections }, (_, place) =>
-      connectNats({ servers: nats.urls, name: `chaos-client-${place + 1}` }),
+      openConnection({ servers: nats.urls, name: `chaos-client-${place + 1}` }),
     ),
   );
   const apis = Array.from({ length: clientCount }, (_, place) => {

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../console/cli/commands/cluster/cluster-view.js';
-import { type ApiClient, connectNats, createApiClient } from '../../messaging/index.js';
+import { type ApiClient, createApiClient, openConnection } from '../../messaging/index.js';
 
 export interface Silence {
   /** Longest time without an acknowledged write. */
@@ -36,7 +36,7 @@ export async function observe(
   cluster: string,
   { writers, bytes }: Load,
 ): Promise<Observer> {
-  const connection = await connectNats({ servers, name: 'observer' });
+  const connection = await openConnection({ servers, name: 'observer' });
   const client = createApiClient({ connection, cluster, from: 'observer' });
   const follower = await followCluster(client, connection, cluster);
   const tags = Object.fromEntries(

@@ -1,6 +1,6 @@
 /** Members in one process, over a real nats-server and real files: the layer below the controller. */
 
-import { connectNats, type NatsConnection } from '../../messaging/connection.js';
+import { type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { VersionRange } from '../../messaging/protocol.js';
 import { eventLoopScheduler, systemClock } from '../../node/cluster/clock.js';
@@ -69,8 +69,8 @@ export async function startMember(options: StartMemberOptions): Promise<TestMemb
     });
   }
   const [control, bulk] = await Promise.all([
-    connectNats({ servers: [url], name: `${id}-control` }),
-    connectNats({ servers: [url], name: `${id}-bulk` }),
+    openConnection({ servers: [url], name: `${id}-control` }),
+    openConnection({ servers: [url], name: `${id}-bulk` }),
   ]);
   const refused = new Set<string>();
   const transport = new NatsTransport({

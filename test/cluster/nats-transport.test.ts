@@ -1,6 +1,6 @@
 /** Whom a member hears: its own cluster, whatever else uses the same name and ids. */
 import test from 'ava';
-import { connectNats } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/index.js';
 import { NatsTransport } from '../../node/cluster/nats-transport.js';
 import type { Message } from '../../node/raft/index.js';
 import { startNatsServer } from '../support/nats.js';
@@ -8,7 +8,7 @@ import { eventually } from '../support/wait.js';
 
 test('what a member of another cluster says under the same names is dropped, and counted', async (t) => {
   const nats = await startNatsServer();
-  const connection = await connectNats({ servers: [nats.url], name: 'both' });
+  const connection = await openConnection({ servers: [nats.url], name: 'both' });
   const transportOf = (nodeId: string, clusterId: string): NatsTransport =>
     new NatsTransport({
       ...{ control: connection, bulk: connection, cluster: 'test', nodeId, incarnation: 1 },

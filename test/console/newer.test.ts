@@ -6,11 +6,11 @@ import test from 'ava';
 import { titleOf } from '../../console/cli/commands/operations/operation-flow.js';
 import type { State } from '../../console/state/state.js';
 import {
-  connectNats,
   createApiClient,
   type NodeStatus,
   nodeStatusSchema,
   type OperationView,
+  openConnection,
   operationViewSchema,
   subjectsOf,
 } from '../../messaging/index.js';
@@ -123,7 +123,7 @@ test('the command line calls it by its words', (t) => {
 
 test('a client hands on what a newer controller publishes', async (t) => {
   const nats = await startNatsServer();
-  const connection = await connectNats({ servers: [nats.url], name: 'reader' });
+  const connection = await openConnection({ servers: [nats.url], name: 'reader' });
   const client = createApiClient({ connection, cluster: 'demo', from: 'test' });
   const heard: string[] = [];
   client.watchStatus(({ node, state }) => heard.push(`${node} ${state}`));

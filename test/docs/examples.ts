@@ -3,7 +3,8 @@
  * `npm run docs -- --examples` captures them anew; `fresh.test.ts` holds each against its schema.
  */
 import { randomUUID } from 'node:crypto';
-import { connectNats, type NatsConnection, subjectsOf } from '../../messaging/index.js';
+import type { NatsConnection } from '../../messaging/connection.js';
+import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 
@@ -16,7 +17,7 @@ interface Heard {
 /** The examples by what they are: a schema's name and a word, as in the markers. */
 export async function captureExamples(): Promise<ReadonlyMap<string, unknown>> {
   const cluster = await startCluster({ name: 'demo', joined: true });
-  const connection = await connectNats({ servers: [cluster.natsUrl], name: 'capture' });
+  const connection = await openConnection({ servers: [cluster.natsUrl], name: 'capture' });
   try {
     const heard = listenToAll(connection);
     const examples = Object.entries(await capture(cluster, connection, heard));

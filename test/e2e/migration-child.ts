@@ -3,7 +3,7 @@
  * it is tidied up: NATS_URL DIRECTORY [STEP]. Steps of the exchange of the model are met at once (`commit`), those of the
  * operation when their record says that they run.
  */
-import { connectNats, operationSchema } from '../../messaging/index.js';
+import { openConnection, operationSchema } from '../../messaging/index.js';
 import { runController } from '../../node/server/start/index.js';
 
 const [url = '', dataDirectory = '', last] = process.argv.slice(2);
@@ -11,7 +11,7 @@ const [url = '', dataDirectory = '', last] = process.argv.slice(2);
 const end = (): void => void process.kill(process.pid, 'SIGKILL');
 
 if (last !== undefined) {
-  const connection = await connectNats({ servers: [url], name: 'migration-child' });
+  const connection = await openConnection({ servers: [url], name: 'migration-child' });
   connection.subscribe('quorate.test.operations.*', {
     callback: (_error, message) => {
       const { steps, verifications } = operationSchema.parse(message.json());

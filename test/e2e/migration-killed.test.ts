@@ -3,7 +3,7 @@
  * follows: it starts as what it was, or as what it becomes, whole, and the operation goes on to its end.
  */
 import test from 'ava';
-import { type ApiClient, connectNats, createApiClient, newRequestId } from '../../messaging/index.js';
+import { type ApiClient, createApiClient, newRequestId, openConnection } from '../../messaging/index.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startProcess, startQuorate } from '../support/process.js';
@@ -77,7 +77,7 @@ async function operationEnds(api: ApiClient, workflow: string): Promise<void> {
 test('killed at any step, it starts in the old mode or in the new one, and nothing is lost or applied twice', async (t) => {
   t.timeout(600_000);
   const { url } = await startNatsServer();
-  const connection = await connectNats({ servers: [url], name: 'test' });
+  const connection = await openConnection({ servers: [url], name: 'test' });
   const api = createApiClient({ connection, cluster: 'test', from: 'test', timeoutMs: 60_000 });
   const directory = temporaryDirectory('n1');
   const router = await startQuorate(

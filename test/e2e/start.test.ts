@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { type ApiClient, connectNats, createApiClient } from '../../messaging/index.js';
+import { type ApiClient, createApiClient, openConnection } from '../../messaging/index.js';
 import { startNatsServer } from '../support/nats.js';
 import { startQuorate } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
@@ -12,7 +12,7 @@ import { eventually } from '../support/wait.js';
 
 async function surroundings(): Promise<{ readonly url: string; readonly api: ApiClient }> {
   const { url } = await startNatsServer();
-  const connection = await connectNats({ servers: [url], name: 'test-start' });
+  const connection = await openConnection({ servers: [url], name: 'test-start' });
   return { url, api: createApiClient({ connection, cluster: 'test', from: 'test', timeoutMs: 30_000 }) };
 }
 

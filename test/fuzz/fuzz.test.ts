@@ -1,7 +1,7 @@
 /** The short run of hostile messages, and a flood. The long one: `npm run fuzz -- --messages 1000000`. */
 import test from 'ava';
 import { createApiClient } from '../../messaging/api-client.js';
-import { connectNats } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/connection.js';
 import { permissionsOf } from '../../messaging/permissions.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { eventually } from '../support/wait.js';
@@ -74,7 +74,7 @@ test.serial('who speaks in the name of another is not believed, is counted, and 
   t.timeout(120_000);
   const { cluster } = await running;
   const subjects = subjectsOf(cluster.name);
-  const liar = await connectNats({ servers: [cluster.natsUrl], name: 'liar' });
+  const liar = await openConnection({ servers: [cluster.natsUrl], name: 'liar' });
   const real = cluster.statuses().get('n2');
   const lie = { ...real, incarnation: 1_000_000, sequence: 1_000_000, name: 'a lie' };
   const expected = 'a status in the name of n2 came from n3, and was ignored';
@@ -101,7 +101,7 @@ test.serial(
     const termOf = () => Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
     const term = termOf();
     const subjects = subjectsOf(cluster.name);
-    const attacker = await connectNats({ servers: [cluster.natsUrl], name: 'flood' });
+    const attacker = await openConnection({ servers: [cluster.natsUrl], name: 'flood' });
     const request = (requestId: string) =>
       JSON.stringify({ v: 1, requestId, params: { kind: 'service', name: requestId } });
     const answers = { api: [] as string[], routers: [] as string[] };
@@ -170,7 +170,7 @@ test.serial('a flood of readings that take seconds together: no election, and ot
   const termOf = () => Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
   const term = termOf();
   const subjects = subjectsOf(cluster.name);
-  const attacker = await connectNats({ servers: [cluster.natsUrl], name: 'readers' });
+  const attacker = await openConnection({ servers: [cluster.natsUrl], name: 'readers' });
   let answered = 0;
   attacker.subscribe('_INBOX.readers', {
     callback: () => {

@@ -9,7 +9,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { connectNats, type NatsConnection } from '../../messaging/connection.js';
+import { type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { costOf } from '../bench/costs.js';
 import { openPseudoTerminal } from '../bench/pseudo-terminal.js';
@@ -105,7 +105,7 @@ export async function runFuzz(
   { messages, seed, say }: FuzzOptions,
 ): Promise<FuzzReport> {
   const random = seededRandom(seed);
-  const attacker = await connectNats({ servers: [cluster.natsUrl], name: 'attacker' });
+  const attacker = await openConnection({ servers: [cluster.natsUrl], name: 'attacker' });
   const recorder = new Recorder(attacker, cluster.name);
   const watchers = await startWatchers(cluster, environment(heapDirectory));
   const ids = [...cluster.statuses().keys()];

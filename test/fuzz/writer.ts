@@ -1,11 +1,11 @@
 /** A client of its own process, which writes without end until its input closes; then it says how it went. */
 import { createApiClient } from '../../messaging/api-client.js';
-import { connectNats } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/connection.js';
 
 const [url = '', cluster = ''] = process.argv.slice(2);
 const everyMs = 20;
 
-const connection = await connectNats({ servers: [url], name: 'writer' });
+const connection = await openConnection({ servers: [url], name: 'writer' });
 const client = createApiClient({ connection, cluster, from: 'writer' });
 let isStopped = false;
 process.on('SIGTERM', () => {

@@ -5,13 +5,13 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { NatsConnection } from '../../messaging/connection.js';
 import {
   type ApiClient,
-  connectNats,
   createApiClient,
-  type NatsConnection,
   type NodeStatus,
   type OperationView,
+  openConnection,
   subjectsOf,
 } from '../../messaging/index.js';
 import { toolPath } from '../support/checkout.js';
@@ -98,7 +98,7 @@ export async function startSite(network: ThreeHosts): Promise<Site> {
     const name = `user${host}`;
     const connection = await eventually(
       () =>
-        connectNats({
+        openConnection({
           servers: [urlOf(host)],
           name,
           nkeySeedFile: seedOf('operator', name),

@@ -3,7 +3,7 @@
  * of its own, with starts that lie up to a second apart in any order. It must come to exactly one cluster that takes writes.
  * With `--bootstrap`, the others must be refused, and the command that this refusal names must make them members.
  */
-import { connectNats, createApiClient, type NodeStatus } from '../../messaging/index.js';
+import { createApiClient, type NodeStatus, openConnection } from '../../messaging/index.js';
 import type { NatsServer } from '../support/nats.js';
 import { type RunningProcess, runQuorate, startQuorate, tailOf } from '../support/process.js';
 import type { Random } from '../support/random.js';
@@ -45,7 +45,7 @@ export async function startTogether(options: StartsOptions): Promise<StartsRound
     const where = ['--cluster', name, '--nats', nats.url, '--id', id, '--data-dir', directories.get(id) ?? ''];
     processes.set(id, await startQuorate(['node', ...where, ...how], { name: id }));
   };
-  const connection = await connectNats({ servers: [nats.url], name: 'starts' });
+  const connection = await openConnection({ servers: [nats.url], name: 'starts' });
   const api = createApiClient({ connection, cluster: name, from: 'test' });
   const heard = new Map<string, NodeStatus>();
   api.watchStatus((status) => heard.set(status.node, status));

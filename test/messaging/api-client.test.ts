@@ -2,7 +2,7 @@
 import test from 'ava';
 import { withRequestIds } from '../../console/cli/commands/request-ids.js';
 import type { ForeignConnection } from '../../messaging/api-client.js';
-import { type ApiClient, connectNats, createApiClient, QuorateError } from '../../messaging/index.js';
+import { type ApiClient, createApiClient, openConnection, QuorateError } from '../../messaging/index.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { median } from '../bench/measure.js';
 import { startNatsServer } from '../support/nats.js';
@@ -17,8 +17,8 @@ const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 test('whoever waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
-    connectNats({ servers: [server.url], name: 'client' }),
-    connectNats({ servers: [server.url], name: 'leader' }),
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
   ]);
   const subjects = subjectsOf(cluster);
   let requests = 0;
@@ -65,8 +65,8 @@ const leadershipGained = (term: number): string =>
 test('what a leader has is not sent again because of a message: only when nobody has answered it', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
-    connectNats({ servers: [server.url], name: 'client' }),
-    connectNats({ servers: [server.url], name: 'leader' }),
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
   ]);
   const subjects = subjectsOf(cluster);
   const asked: string[] = [];
@@ -99,7 +99,7 @@ test('what a leader has is not sent again because of a message: only when nobody
 
 test('a change that got no answer may have been made: the error says so, and names the command that shows it', async (t) => {
   const server = await startNatsServer();
-  const leader = await connectNats({ servers: [server.url], name: 'leader' });
+  const leader = await openConnection({ servers: [server.url], name: 'leader' });
   const asked = new Set<string>();
   leader.subscribe(subjectsOf(cluster).apiTo('leader'), {
     callback: (_error, message) => void asked.add((message.json() as { requestId: string }).requestId),
@@ -156,8 +156,8 @@ test('of a command that makes several changes, the error names the id with which
 test('what takes long is asked for once, and not again while a controller is at it', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
-    connectNats({ servers: [server.url], name: 'client' }),
-    connectNats({ servers: [server.url], name: 'leader' }),
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
   ]);
   let requests = 0;
   leader.subscribe(subjectsOf(cluster).apiTo('leader'), {

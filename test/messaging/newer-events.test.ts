@@ -1,10 +1,10 @@
 /** What a newer version publishes: readers ignore what they do not know, count it, and go on with what they know. */
 import test from 'ava';
 import {
-  connectNats,
   connectRouter,
   createApiClient,
   type EntityChangeEvent,
+  openConnection,
   type QuorateEvent,
   subjectsOf,
 } from '../../messaging/index.js';
@@ -35,7 +35,7 @@ const unknown: readonly (readonly [string, unknown])[] = [
 
 test('an API client ignores events that it does not know, counts them, and takes the next', async (t) => {
   const nats = await startNatsServer();
-  const connection = await connectNats({ servers: [nats.url], name: 'reader' });
+  const connection = await openConnection({ servers: [nats.url], name: 'reader' });
   const client = createApiClient({ connection, cluster: 'test', from: 'test' });
   const events: QuorateEvent[] = [];
   client.watchEvents((event) => events.push(event));
@@ -64,7 +64,7 @@ test('a router ignores what it does not know, counts it, and goes on', async (t)
     servers: [nats.url],
     dataDirectory: temporaryDirectory('r1'),
   });
-  const connection = await connectNats({ servers: [nats.url], name: 'controller' });
+  const connection = await openConnection({ servers: [nats.url], name: 'controller' });
   await eventually(() => router.phase === 'greeting', { what: 'the router to be connected' });
   const subjects = subjectsOf('test');
   for (const [type, event] of unknown) connection.publish(subjects.event(type), JSON.stringify(event));

@@ -1,6 +1,6 @@
 /** A connection that looks whole and is not is left, and made anew: with a real nats-server behind a network that fails. */
 import test from 'ava';
-import { connectNats } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/index.js';
 import { startLaneProxy } from '../chaos/lane-proxy.js';
 import { startNatsServer } from '../support/nats.js';
 import { eventually } from '../support/wait.js';
@@ -9,8 +9,8 @@ test('a half-open connection is made anew, with its subscriptions, and a full so
   const nats = await startNatsServer({ config: 'http: "127.0.0.1:-1"' });
   const proxy = await startLaneProxy(nats.port);
   const [connection, other] = await Promise.all([
-    connectNats({ servers: [`nats://127.0.0.1:${proxy.port}`], name: 'watched', provenEveryMs: 50 }),
-    connectNats({ servers: [nats.url], name: 'other' }),
+    openConnection({ servers: [`nats://127.0.0.1:${proxy.port}`], name: 'watched', provenEveryMs: 50 }),
+    openConnection({ servers: [nats.url], name: 'other' }),
   ]);
   t.teardown(async () => {
     await Promise.all([connection.close(), other.close()]);

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { connectNats, createApiClient, type NodeStatus } from '../../messaging/index.js';
+import { createApiClient, type NodeStatus, openConnection } from '../../messaging/index.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startQuorate } from '../support/process.js';
@@ -16,7 +16,7 @@ const slowMs = 60_000;
 
 async function surroundings(cluster = 'burned') {
   const { url } = await startNatsServer();
-  const connection = await connectNats({ servers: [url], name: 'test-restore' });
+  const connection = await openConnection({ servers: [url], name: 'test-restore' });
   const api = createApiClient({ connection, cluster, from: 'test', timeoutMs: slowMs });
   const start = (id: string, directory: string, ...more: readonly string[]): Promise<RunningProcess> =>
     startQuorate(['node', '--cluster', cluster, '--id', id, '--nats', url, '--data-dir', directory, ...more], {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
-import { connectNats, subjectsOf } from '../../messaging/index.js';
+import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { realClock } from '../../messaging/router/clock.js';
 import { RouterLink } from '../../messaging/router/link.js';
 import { startNatsServer } from '../support/nats.js';
@@ -56,7 +56,7 @@ test('what is not answered in time is not waited for any longer', async (t) => {
   const nats = await startNatsServer();
   const link = await connectedLink(nats.url);
   // Somebody hears it, and says nothing.
-  const silent = await connectNats({ servers: [nats.url], name: 'silent' });
+  const silent = await openConnection({ servers: [nats.url], name: 'silent' });
   silent.subscribe(subjectsOf(clusterName).routerRequests('hello'), { callback: nothing });
   await silent.flush();
   const beganAt = performance.now();

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import { connectNats, connectRouter, endpointFileName, subjectsOf } from '../../messaging/index.js';
+import { connectRouter, endpointFileName, openConnection, subjectsOf } from '../../messaging/index.js';
 import { readEndpointFile } from '../../messaging/router/endpoint-file.js';
 import { serviceLimits } from '../../node/server/routers/limits.js';
 import { startNatsServer } from '../support/nats.js';
@@ -614,7 +614,7 @@ test('a handler of the application that fails disturbs nothing', async (t) => {
 
 test('the list of controllers is broadcast when it changes, and not else', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
-  const connection = await connectNats({ servers: [cluster.url], name: 'counter' });
+  const connection = await openConnection({ servers: [cluster.url], name: 'counter' });
   t.teardown(() => connection.close());
   const heard: unknown[] = [];
   connection.subscribe(subjects.endpoints(), { callback: (_error, message) => void heard.push(message.json()) });
@@ -630,7 +630,7 @@ test('the list of controllers is broadcast when it changes, and not else', async
 
 test('an alert that is sent again, because the answer was lost, is one event', async (t) => {
   const cluster = await clusterFor(t);
-  const connection = await connectNats({ servers: [cluster.url], name: 'raw' });
+  const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
   t.teardown(() => connection.close());
   const alert = { v: 1, id: 'same-id-1', router: 'raw', code: 'test', severity: 'info', message: 'm', details: [] };
   for (let attempt = 0; attempt < 3; attempt += 1) {
@@ -644,7 +644,7 @@ test('an alert that is sent again, because the answer was lost, is one event', a
 test('a router cannot speak for another one', async (t) => {
   const cluster = await clusterFor(t);
   const { client } = await liveRouter(t, cluster);
-  const connection = await connectNats({ servers: [cluster.url], name: 'raw' });
+  const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
   t.teardown(() => connection.close());
   const position = client.model.position;
   const subject = (verb: 'hello' | 'sync' | 'heartbeat') => subjects.routerRequest('thief', verb);
@@ -772,7 +772,7 @@ test('a disabled router gets no model, and one that missed the word is told agai
   await cluster.add('n4');
   cluster.elect('n4');
   await eventually(() => client.phase === 'refused', { what: 'the refusal' });
-  const connection = await connectNats({ servers: [cluster.url], name: 'raw' });
+  const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
   t.teardown(() => connection.close());
   const answer = await connection.request(
     subjects.routerRequest('r1', 'sync'),

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'ava';
-import { connectNats, connectRouter, entitiesSha256, subjectsOf } from '../../messaging/index.js';
+import { connectRouter, entitiesSha256, openConnection, subjectsOf } from '../../messaging/index.js';
 import { fileAt, stage } from '../restore/support.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';
@@ -56,7 +56,7 @@ const hasPython = spawnSync('python3', ['--version']).status === 0;
 
   // A message of an unknown version, and an alert that is none, get a refusal that says so.
   const subjects = subjectsOf(cluster.name);
-  const other = await connectNats({
+  const other = await openConnection({
     servers: [cluster.natsUrl],
     name: 'other',
     inbox: subjects.inbox('router', 'other'),

@@ -6,7 +6,7 @@ import test from 'ava';
 import { makeAuthority, makeServerCertificate, serverDays } from '../../console/auth/certificate.js';
 import { runCli } from '../../console/cli/index.js';
 import { createApiClient } from '../../messaging/api-client.js';
-import { connectNats } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { createKeyPair } from '../../messaging/nkeys.js';
 import type { EntityChangeEvent } from '../../messaging/schemas/events.js';
@@ -48,7 +48,7 @@ function seedsIn(directory: string): readonly string[] {
 async function refusalOf(secured: SecuredServer, seedFile: string): Promise<string> {
   const options = { servers: [secured.url], nkeySeedFile: seedFile, tls: { caFile: secured.store.authorityFile } };
   try {
-    await (await connectNats({ ...options, name: 'test' })).close();
+    await (await openConnection({ ...options, name: 'test' })).close();
     return 'connected';
   } catch (error) {
     return error instanceof QuorateError ? error.code : String(error);

@@ -3,7 +3,7 @@
  * stands here by hand; all else must be refused.
  */
 import test from 'ava';
-import { connectNats, type NatsConnection, NatsEvents } from '../../messaging/connection.js';
+import { type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { denialOf } from '../../messaging/nats-failure.js';
 import { type Principal, readOnlyVerbs, rules } from '../../messaging/permissions.js';
@@ -202,7 +202,7 @@ interface Tried {
 
 async function connected(who: Who): Promise<Tried> {
   const { credentials } = await secured;
-  const connection = await connectNats({
+  const connection = await openConnection({
     ...credentials(principals[who], isOther(who) ? 'other' : 'demo'),
     name: who,
   });
@@ -296,9 +296,9 @@ test.serial('what one role says arrives at the other, and not what somebody says
 
 test('who is nobody is not let in: without a key, with an unknown one, without TLS, with a server that is not ours', async (t) => {
   const { url, port, store } = await secured;
-  const refusal = async (options: Parameters<typeof connectNats>[0]): Promise<string> => {
+  const refusal = async (options: Parameters<typeof openConnection>[0]): Promise<string> => {
     try {
-      await (await connectNats(options)).close();
+      await (await openConnection(options)).close();
       return 'connected';
     } catch (error) {
       return error instanceof QuorateError ? error.code : String(error);

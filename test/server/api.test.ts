@@ -1,6 +1,6 @@
 /** What a controller answers by the subject that it was asked on, on a real nats-server. */
 import test from 'ava';
-import { connectNats, QuorateError } from '../../messaging/index.js';
+import { openConnection, QuorateError } from '../../messaging/index.js';
 import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';
@@ -15,8 +15,8 @@ const noOperation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 async function serverWith(handlers: Partial<ApiHandlers>) {
   const nats = await startNatsServer();
   const [connection, client] = await Promise.all([
-    connectNats({ servers: [nats.url], name: 'controller' }),
-    connectNats({ servers: [nats.url], name: 'client' }),
+    openConnection({ servers: [nats.url], name: 'controller' }),
+    openConnection({ servers: [nats.url], name: 'client' }),
   ]);
   const silent = createLog({ clock: systemClock, write: () => undefined });
   const server = new ApiServer({ connection, subjects, nodeId: 'n1', log: silent, handlers: handlers as ApiHandlers });

@@ -3,7 +3,7 @@
  * sequence in which a new leader once told all routers of the members as they had been before.
  */
 import test from 'ava';
-import { connectNats, type EndpointList, endpointListSchema, parseJson, subjectsOf } from '../../messaging/index.js';
+import { type EndpointList, endpointListSchema, openConnection, parseJson, subjectsOf } from '../../messaging/index.js';
 import type { ReadCallback } from '../../node/cluster/replica.js';
 import { defaultTiming } from '../../node/cluster/timing.js';
 import type { Leadership, Message } from '../../node/raft/index.js';
@@ -148,7 +148,7 @@ test('a new leader that does not know yet what is committed tells routers of no 
   await eventually(() => a.storage.raft.lastIndex() >= index, { what: 'a to hold the entry' });
   t.is(listOf(a)?.controllers.length, 1, 'and not to have applied it');
 
-  const connection = await connectNats({ servers: [nats.url], name: 'a-service' });
+  const connection = await openConnection({ servers: [nats.url], name: 'a-service' });
   const heard: EndpointList[] = [];
   const subjects = subjectsOf('test');
   connection.subscribe(subjects.endpoints(), {

@@ -1,6 +1,6 @@
 /** A controller's connections go back to its own NATS server when that is there again: one after the other. */
 import test from 'ava';
-import { connectNats } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/index.js';
 import { returnHome } from '../../node/server/start/home-server.js';
 import { startNatsServer } from '../support/nats.js';
 import { eventually } from '../support/wait.js';
@@ -8,7 +8,8 @@ import { eventually } from '../support/wait.js';
 test('connections return to their own server, one at a time, each after leadership was handed over', async (t) => {
   const [own, other] = [await startNatsServer(), await startNatsServer()];
   const servers = [own.url, other.url];
-  const connect = () => connectNats({ servers, name: 'test', inOrder: true, waitForServer: true, provenEveryMs: 50 });
+  const connect = () =>
+    openConnection({ servers, name: 'test', inOrder: true, waitForServer: true, provenEveryMs: 50 });
   const connections = { control: await connect(), bulk: await connect(), service: await connect() };
   const places = (): readonly string[] => Object.values(connections).map((each) => `nats://${each.getServer()}`);
   const away = (): number => places().filter((place) => place === other.url).length;
@@ -19,7 +20,7 @@ test('connections return to their own server, one at a time, each after leadersh
   void returnHome({
     connections,
     server: own.url,
-    probe: async () => await (await connectNats({ servers: [own.url], name: 'probe' })).close(),
+    probe: async () => await (await openConnection({ servers: [own.url], name: 'probe' })).close(),
     handOver: async () => void handedOverWith.push(away()),
     onReturn: (name) => returned.push(name),
     lookEveryMs: 200,

@@ -1,6 +1,6 @@
 /** What one sender may ask, and that a flood of one neither takes the turn of the event loop nor the answers of the others. */
 import test from 'ava';
-import { connectNats } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';
@@ -163,8 +163,8 @@ const subjects = subjectsOf('test');
 async function serverWith(requestsPerSecondMax: number) {
   const nats = await startNatsServer();
   const [connection, client] = await Promise.all([
-    connectNats({ servers: [nats.url], name: 'controller' }),
-    connectNats({ servers: [nats.url], name: 'client', inbox: subjects.inbox('operator', 'flood') }),
+    openConnection({ servers: [nats.url], name: 'controller' }),
+    openConnection({ servers: [nats.url], name: 'client', inbox: subjects.inbox('operator', 'flood') }),
   ]);
   const log = createLog({ clock: systemClock, write: () => undefined });
   const handlers = {

@@ -1,6 +1,6 @@
 /** `$SRV`: what any NATS tool asks, answered where all who may ask also listen, and nowhere else. */
 import test from 'ava';
-import { connectNats } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/index.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { answerAsNatsService } from '../../node/server/api/nats-service.js';
 import { startNatsServer } from '../support/nats.js';
@@ -9,8 +9,8 @@ import { startSecuredServer } from '../support/secured.js';
 test('a question is answered into the inbox that operators share, and on no other subject that it names', async (t) => {
   const nats = await startNatsServer();
   const [controller, operator] = await Promise.all([
-    connectNats({ servers: [nats.url], name: 'controller' }),
-    connectNats({ servers: [nats.url], name: 'operator' }),
+    openConnection({ servers: [nats.url], name: 'controller' }),
+    openConnection({ servers: [nats.url], name: 'operator' }),
   ]);
   const subjects = subjectsOf('test');
   answerAsNatsService(controller, { cluster: 'test', nodeId: 'n1' }, '1.0.0');
@@ -46,8 +46,8 @@ test('with the permissions of `quorate auth`, an operator who only looks gets th
   const { credentials } = await startSecuredServer({ cluster: 'test', identities: [asker, asked] });
   const inbox = subjectsOf('test').serviceInbox();
   const [controller, operator] = await Promise.all([
-    connectNats({ ...credentials(asked), name: 'controller' }),
-    connectNats({ ...credentials(asker), name: 'operator', inbox }),
+    openConnection({ ...credentials(asked), name: 'controller' }),
+    openConnection({ ...credentials(asker), name: 'operator', inbox }),
   ]);
   answerAsNatsService(controller, { cluster: 'test', nodeId: 'n1' }, '1.0.0');
   await controller.flush();

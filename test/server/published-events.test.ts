@@ -1,6 +1,6 @@
 /** How a follower learns how far the leader has published the changes of the model. */
 import test from 'ava';
-import { connectNats, subjectsOf } from '../../messaging/index.js';
+import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { systemClock } from '../../node/cluster/clock.js';
 import type { ChangeRow } from '../../node/model/store.js';
 import { EventPublisher } from '../../node/server/events.js';
@@ -26,7 +26,7 @@ test('a follower reads one event in each interval, and so knows how far events w
     },
   };
   const log = createLog({ clock, write: () => undefined });
-  const [leads, follows] = await Promise.all(['n1', 'n2'].map((name) => connectNats({ servers: [nats.url], name })));
+  const [leads, follows] = await Promise.all(['n1', 'n2'].map((name) => openConnection({ servers: [nats.url], name })));
   if (leads === undefined || follows === undefined) return t.fail();
   const common = { subjects: subjectsOf('c'), clock, incarnation: 1, timeline: () => position.timeline, log };
   const leader = new EventPublisher({ ...common, connection: leads, nodeId: 'n1' });

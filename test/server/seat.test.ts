@@ -1,6 +1,6 @@
 /** Only one controller begins a cluster of its own, however slow the others are. */
 import test from 'ava';
-import { connectNats, subjectsOf } from '../../messaging/index.js';
+import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { Seat } from '../../node/server/start/seat.js';
 import { startNatsServer } from '../support/nats.js';
 import { nodeStatus } from '../workflows/world.js';
@@ -19,7 +19,7 @@ function hurriedClock() {
 test('the seat of the leader belongs to one controller', async (t) => {
   const nats = await startNatsServer();
   const connect = async (name: string) => {
-    const connection = await connectNats({ servers: [nats.url], name, noEcho: true });
+    const connection = await openConnection({ servers: [nats.url], name, noEcho: true });
     t.teardown(() => connection.close());
     return connection;
   };

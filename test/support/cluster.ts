@@ -3,16 +3,16 @@
  * methods express what tests do with them. Like any client, this class learns the controllers' state only over NATS.
  */
 import { isDeepStrictEqual } from 'node:util';
+import type { NatsConnection } from '../../messaging/connection.js';
 import {
   type ApiClient,
   type ApiParams,
-  connectNats,
   createApiClient,
   type Entity,
   type ModelChange,
-  type NatsConnection,
   type NodeStatus,
   type OperationView,
+  openConnection,
   QuorateError,
 } from '../../messaging/index.js';
 import { type NatsServer, startNatsServer } from './nats.js';
@@ -166,7 +166,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const nats = options.natsUrl === undefined ? await startNatsServer({ config: options.natsConfig }) : undefined;
   const natsUrl = options.natsUrl ?? nats?.url ?? '';
   const name = options.name ?? 'test';
-  const connection = await connectNats({ servers: natsUrl.split(','), name: 'test-cluster' });
+  const connection = await openConnection({ servers: natsUrl.split(','), name: 'test-cluster' });
   const cluster = new RunningCluster(name, natsUrl, nats, connection, options);
   try {
     await cluster.bootstrap(options.controllers ?? 3, options.routers ?? 0);

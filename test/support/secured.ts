@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Deployment, withEnrolment, withIdentity } from '../../console/auth/deployment.js';
 import { AuthStore } from '../../console/auth/store.js';
-import { type ConnectionOptions, connectNats, type NatsConnection } from '../../messaging/connection.js';
+import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/connection.js';
 import type { Principal } from '../../messaging/permissions.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { toolPath } from './checkout.js';
@@ -85,7 +85,7 @@ export async function startSecuredServer({ cluster, identities, beside }: Secure
   });
   return {
     ...{ url, port, process: running, store, credentials },
-    connect: (who) => connectNats({ ...credentials(who), name: `${who.role} ${who.name}` }),
+    connect: (who) => openConnection({ ...credentials(who), name: `${who.role} ${who.name}` }),
   };
 }
 

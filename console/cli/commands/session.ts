@@ -25,7 +25,7 @@ export async function withSession<T>(
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ connectNats }, { createApiClient }, { withRequestIds }] = await Promise.all([
+  const [{ openConnection }, { createApiClient }, { withRequestIds }] = await Promise.all([
     import('../../../messaging/connection.js'),
     import('../../../messaging/api-client.js'),
     import('./request-ids.js'),
@@ -44,7 +44,7 @@ export async function withSession<T>(
       `${context.out.style('bad', `INSECURE: NATS is used ${lackSentence(missing)}`, context.out.io.stderr)}\n`,
     );
   const what = `Waiting up to ${given.timeoutMs / 1_000} s for a NATS server at ${given.nats.join(', ')}`;
-  const connection = await context.out.during(what, connectNats(options));
+  const connection = await context.out.during(what, openConnection(options));
   try {
     const client = createApiClient({
       connection,

@@ -1,6 +1,11 @@
 /** Starts one controller: storage, connections, then the controller itself. Stops them in the opposite order. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConnectionOptions, connectNats, type NatsConnection, NatsEvents } from '../../../messaging/connection.js';
+import {
+  type ConnectionOptions,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+} from '../../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { denialOf } from '../../../messaging/nats-failure.js';
 import { protocolMaxVariable, supportedVersions } from '../../../messaging/protocol.js';
@@ -241,7 +246,7 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
   void returnHome({
     connections: { ...connections },
     server,
-    probe: async () => await (await connectNats(options)).close(),
+    probe: async () => await (await openConnection(options)).close(),
     handOver: () => controller.handOver(),
     onReturn: (connection) => log.info('returns to its own NATS server', { server, connection }),
   });
@@ -250,7 +255,7 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
 async function connectAll(config: ControllerConfig, log: Log, observer: Observer): Promise<Connections> {
   const connect = async (purpose: ConnectionName): Promise<NatsConnection> => {
     const options = { ...connectionOptions(config, purpose), noEcho: purpose === 'control' };
-    const connection = await connectNats({ ...options, waitForServer: true, provenEveryMs });
+    const connection = await openConnection({ ...options, waitForServer: true, provenEveryMs });
     observer.connected(purpose, true);
     return connection;
   };

@@ -2,7 +2,7 @@
  * Everything that a controller watches besides its log: the statuses of the other controllers, its disk, its connections,
  * and other clusters of the same name. Findings become alarms in its status.
  */
-import { connectNats, type NatsConnection } from '../../../messaging/connection.js';
+import { type NatsConnection, openConnection } from '../../../messaging/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { Alarms } from '../alarms.js';
 import type { CommonParts } from '../common.js';
@@ -94,7 +94,7 @@ export class Watches {
 
 /** Asks the NATS server that a new connection reaches. */
 async function askMaxPayload({ config: { nats, cluster, nodeId } }: CommonParts): Promise<number> {
-  const connection = await connectNats({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
+  const connection = await openConnection({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
   const bytes = connection.info?.max_payload ?? 0;
   await connection.close();
   return bytes;

@@ -3,8 +3,8 @@
  * The leader publishes changes as a controller does; a test may let it forget to.
  */
 import { randomUUID } from 'node:crypto';
+import type { NatsConnection } from '../../../messaging/connection.js';
 import {
-  connectNats,
   type Endpoint,
   type EndpointList,
   type Entity,
@@ -12,7 +12,7 @@ import {
   eventSchema,
   eventSubjectType,
   type ModelChange,
-  type NatsConnection,
+  openConnection,
   parseJson,
   protocolVersion,
   type QuorateEvent,
@@ -93,7 +93,7 @@ export class FakeCluster {
   static async start(options: FakeClusterOptions = {}): Promise<FakeCluster> {
     const nats = options.natsUrl === undefined ? await startNatsServer() : undefined;
     const url = options.natsUrl ?? nats?.url ?? '';
-    const listener = await connectNats({ servers: [url], name: 'listener' });
+    const listener = await openConnection({ servers: [url], name: 'listener' });
     const cluster = new FakeCluster(url, options.source ?? new ModelSource(), listener, options, nats);
     for (const id of options.controllers ?? ['n1', 'n2', 'n3']) await cluster.add(id);
     cluster.setMembers([...cluster.controllers.keys()]);
@@ -102,7 +102,7 @@ export class FakeCluster {
   }
 
   async add(id: string): Promise<FakeController> {
-    const connection = await connectNats({ servers: [this.url], name: id });
+    const connection = await openConnection({ servers: [this.url], name: id });
     const controller = new FakeController(id, connection, new Replica(this.source));
     controller.replica.catchUp();
     controller.service = createRouterService({

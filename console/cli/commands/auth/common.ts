@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { createApiClient } from '../../../../messaging/api-client.js';
-import { connectNats } from '../../../../messaging/connection.js';
+import { openConnection } from '../../../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import {
   type Deployment,
@@ -98,7 +98,7 @@ export async function apply(
 /** Null: no server could be asked. */
 async function mayConnect(store: AuthStore, nkeySeedFile: string, servers: readonly string[]): Promise<boolean | null> {
   try {
-    const connection = await connectNats({
+    const connection = await openConnection({
       ...{ servers, nkeySeedFile, name: 'quorate auth', connectTimeoutMs: attemptMaxMs },
       tls: { caFile: store.authorityFile },
     });

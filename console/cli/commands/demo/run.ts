@@ -97,13 +97,13 @@ export interface RunningDemo {
 async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDemo> {
   const starting = startServer(plan);
   // Load these modules while the processes start.
-  const [{ connectNats }, { createApiClient }] = await Promise.all([
+  const [{ openConnection }, { createApiClient }] = await Promise.all([
     import('../../../../messaging/connection.js'),
     import('../../../../messaging/api-client.js'),
   ]);
   const nats = await starting;
   plan.say(`nats-server listens at ${nats.url}`);
-  const connection = await connectNats({ servers: [nats.url], name: 'quorate demo' });
+  const connection = await openConnection({ servers: [nats.url], name: 'quorate demo' });
   try {
     const client = createApiClient({ connection, cluster: demoCluster, from: operatorName() });
     const listener = new StatusListener(client);
