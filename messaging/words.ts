@@ -44,9 +44,11 @@ export function inOrder(names: readonly string[]): string {
 
 /** Natural order: f1, f2, f10. Names that compare as equal but differ still get a fixed order. */
 export function byText(a: string, b: string): number {
+  counting ??= new Intl.Collator('en', { numeric: true });
   return counting.compare(a, b) || (a < b ? -1 : a > b ? 1 : 0);
 }
-const counting = new Intl.Collator('en', { numeric: true });
+/** Created on first use, because that takes a hundredth of a second. */
+let counting: Intl.Collator | undefined;
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3` */
 export function listed(names: readonly string[]): string {

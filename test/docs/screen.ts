@@ -1,5 +1,5 @@
 /** A terminal's screen, as `tmux capture-pane -e` prints it, taken apart into runs of one look. */
-import stringWidth from 'string-width';
+import { cells as widthOf } from '../../console/state/words/text.js';
 
 export interface Look {
   /** `#rrggbb`; undefined: the terminal's own. */
@@ -47,7 +47,7 @@ export function parseScreen(captured: string, colors: { readonly foreground: str
       }
       const shown = inverse ? turned(look, colors) : look;
       for (const { segment } of segmenter.segment(part)) {
-        const width = stringWidth(segment);
+        const width = widthOf(segment);
         const last = runs.at(-1);
         if (last?.look === shown)
           runs[runs.length - 1] = { ...last, text: last.text + segment, width: last.width + width };

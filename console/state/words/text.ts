@@ -2,7 +2,7 @@
  * Fits text into terminal cells: measures, cuts and pads it, and removes harmful characters that came over the network.
  * Everything on the screen passes through here, so that no line is wider than planned.
  */
-import stringWidth from 'string-width';
+import { eastAsianWidth } from 'get-east-asian-width';
 
 const ascii = /^[\x20-\x7e]*$/;
 /**
@@ -15,6 +15,7 @@ const harmful = /[\p{Cc}\p{Cs}\u2028\u2029\u061c\u200e\u200f\u202a-\u202e\u2066-
  * their width, so they are removed. The zero-width non-joiner of Persian stays, because it has no width anywhere.
  */
 const unsettled = /(?!\u200c)[\p{Default_Ignorable_Code_Point}\p{Emoji_Modifier}]/gu;
+const withoutWidth = /[\p{Nonspacing_Mark}\p{Enclosing_Mark}\p{Format}]/gu;
 
 export const ellipsis = '…';
 
@@ -33,8 +34,9 @@ export function cells(text: string): number {
   if (ascii.test(text)) return text.length;
   const known = widths.get(text);
   if (known !== undefined) return known;
-  // Measure each character alone: the package counts a cluster as one, but terminals give `น้ำ` two cells.
-  const width = [...clean(text)].reduce((sum, character) => sum + stringWidth(character), 0);
+  // Measure each character alone, not each cluster: terminals give `น้ำ` two cells.
+  let width = 0;
+  for (const character of clean(text).replace(withoutWidth, '')) width += eastAsianWidth(character.codePointAt(0) ?? 0);
   if (widths.size >= widthsMax) widths.clear();
   widths.set(text, width);
   return width;
