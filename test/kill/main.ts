@@ -84,7 +84,7 @@ const rounds = Number(values.rounds);
 const jobs = Number(values.jobs);
 const isPiece = process.env[pieceVariable] !== undefined;
 const report = path.resolve(values.report ?? path.join(temporaryDirectory('report'), 'rounds.jsonl'));
-const pieceOptions = ['--report', report, ...(values.quiet ? ['--quiet'] : [])];
+const pieceOptions = ['--report', report, ...(values.quiet ? ['--quiet'] : []), ...(values.pasts ? ['--pasts'] : [])];
 
 /** In this process. */
 async function runRounds(): Promise<boolean> {
