@@ -243,9 +243,10 @@ withTerminal('on a terminal: the console opens on the cluster as it comes up, an
     { env: environment() },
   );
   await terminal.waitForText(/Healthy: 3 of 3 voters/, startMaxMs);
-  const { pids } = JSON.parse(readFileSync(path.join(directory, 'demo.json'), 'utf8')) as { pids: readonly number[] };
+  const started = () =>
+    (JSON.parse(readFileSync(path.join(directory, 'demo.json'), 'utf8')) as { pids: readonly number[] }).pids;
+  const pids = await eventually(() => started().length === 6 && started(), { what: 'the routers to be started too' });
   for (const pid of pids) endWithUs(pid);
-  t.is(pids.length, 6);
   await terminal.sendKeys('q');
   t.is(await terminal.waitForExit(), 0);
   await nothingIsLeft(t, pids);

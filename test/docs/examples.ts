@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from '../../messaging/connection.js';
 import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { eventually } from '../support/wait.js';
+import { eventually, patiently } from '../support/wait.js';
 
 interface Heard {
   readonly subject: string;
@@ -60,7 +60,7 @@ async function capture(cluster: TestCluster, connection: NatsConnection, heard: 
   };
   const ask = async (verb: string, params: unknown): Promise<unknown> => {
     const body = JSON.stringify({ v: 1, requestId: randomUUID(), params });
-    return decoded((await connection.request(subjects.api('leader', 'alice', verb), body)).data);
+    return decoded((await connection.request(subjects.api('leader', 'alice', verb), body, patiently)).data);
   };
 
   const draft = {
@@ -84,10 +84,11 @@ async function capture(cluster: TestCluster, connection: NatsConnection, heard: 
   const changes = await connection.request(
     subjects.routerRequest('edge-1', 'sync'),
     JSON.stringify({ v: 1, router: 'edge-1', want: { what: 'changes', after: { ...before, index: 2 } } }),
+    patiently,
   );
   const list = (await answerTo('the hello', of('router.edge-1.hello'))) as { endpoints: object };
   connection.publish(subjects.endpoints(), JSON.stringify({ ...list.endpoints, controllers: [] }));
-  const info = await connection.request('$SRV.INFO.quorate-controller');
+  const info = await connection.request('$SRV.INFO.quorate-controller', '', patiently);
 
   return {
     'apiRequestSchema model.create': find('the create', of('api.leader.alice.model.create')),

@@ -129,7 +129,7 @@ test.serial(
     t.regex(alarmOf(cluster, damaged, 'damaged')?.message ?? '', /Entry \d+ of the log is damaged/);
     t.true(cluster.node(damaged).isRunning(), 'the process lives, to say so');
     const refused = await t.throwsAsync(
-      cluster.api.request('model.list', { kind: 'service', stale: true }, { node: damaged, timeoutMs: 2_000 }),
+      cluster.api.request('model.list', { kind: 'service', stale: true }, { node: damaged }),
       { instanceOf: QuorateError },
     );
     t.is((refused as QuorateError).code, 'damaged', 'it serves nothing');

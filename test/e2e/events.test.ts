@@ -105,7 +105,9 @@ test.serial('every controller answers as a NATS service', async (t) => {
   for (const verb of ['PING', 'INFO', 'STATS']) {
     const nodes: string[] = [];
     for await (const message of await cluster.connection.requestMany(`$SRV.${verb}.quorate-controller`, '', {
-      maxWait: 1_000,
+      strategy: 'count',
+      maxMessages: 3,
+      maxWait: 30_000,
     })) {
       const { name, metadata } = message.json<{ name: string; metadata: { cluster: string; node: string } }>();
       t.is(name, 'quorate-controller');

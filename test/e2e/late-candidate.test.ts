@@ -16,7 +16,7 @@ test('a candidate that was heard just now is asked again where nobody answers fo
   };
   t.true(Math.min(await planJoin('n8'), await planJoin('n8'), await planJoin('n8')) < askedForMs);
   // The test plays a blank controller, of whose subscriptions the NATS servers do not know yet.
-  const [status] = await api.collectStatus(200);
+  const status = await api.request('status.get', {}, { node: 'n1' });
   const played = { ...status, node: 'n9', name: 'n9', state: 'blank', clusterId: null, raft: null, position: null };
   connection.publish(subjectsOf(cluster.name).status('n9'), JSON.stringify(played));
   await connection.flush();

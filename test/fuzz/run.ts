@@ -54,9 +54,9 @@ export interface FuzzReport {
   readonly refusedByServer: number;
   /** Terms that began meanwhile. */
   readonly elections: number;
-  /** Each subscription of each process, and how many messages it was handed meanwhile. */
+  /** Each subscription of each process, at the start. */
   readonly listeners: readonly Listener[];
-  /** For each pattern that somebody listens to, how many messages came. */
+  /** For each pattern that somebody listens to, how many messages came while it was the target. */
   readonly reached: ReadonlyMap<string, number>;
   readonly processes: readonly ProcessFigures[];
   readonly problems: readonly string[];
@@ -76,6 +76,9 @@ const writerMain = fileURLToPath(new URL('./writer.js', import.meta.url));
 const writeGapMaxMs = 30_000;
 /** Draws among which one is looked for that reaches somebody. */
 const drawsMax = 5_000;
+/** One message of each kind, but for the one that the NATS server refuses. */
+const deliveredMin = payloadKinds.length - 1;
+const attemptsMax = 3;
 const screenWaitMs = 60_000;
 /** Connections of the fuzz itself. */
 const ownNames = ['attacker', 'test-cluster', 'writer'];
@@ -116,7 +119,15 @@ export async function runFuzz(
   const logsBefore = new Map(processes.map(({ name, log }) => [name, log().length]));
   const writer = await startWriter(cluster);
   const termBefore = elections(cluster);
-  const listenersBefore = await listenersOf(cluster.nats.monitorUrl ?? '', ownNames);
+  const listenersNow = () => listenersOf(cluster.nats.monitorUrl ?? '', ownNames);
+  const listeners = await eventually(
+    async () => {
+      const found = await listenersNow();
+      return patternsOf(found).includes(world.subjects.apiTo('leader')) && found;
+    },
+    { what: 'a leader to listen' },
+  );
+  const reached = new Map<string, number>();
   const began = performance.now();
   const byKind: Record<string, number> = {};
   const problems: string[] = [];
@@ -144,7 +155,7 @@ export async function runFuzz(
     }
   }
 
-  for (const pattern of patternsOf(listenersBefore)) {
+  for (const pattern of patternsOf(listeners)) {
     const target = targetFor(pattern, random, world);
     const real = (): Captured | undefined => {
       const found = recorder.of(pattern, random);
@@ -153,8 +164,15 @@ export async function runFuzz(
       const other = found ?? recorder.any(random);
       return other === undefined || isRaft(other.subject) ? undefined : { subject: target.subject, data: other.data };
     };
-    for (const kind of payloadKinds) await send(kind, target, real());
-    await pause();
+    // An election or a reconnect replaces a subscription, and its count with it. Then the messages are sent again.
+    for (let attempt = 0; attempt < attemptsMax && (reached.get(pattern) ?? 0) < deliveredMin; attempt += 1) {
+      if (attempt > 0) await cluster.settles();
+      const before = deliveredTo(pattern, await listenersNow());
+      for (const kind of payloadKinds) await send(kind, target, real());
+      await pause();
+      const after = deliveredTo(pattern, await listenersNow());
+      if (before !== undefined && after !== undefined) reached.set(pattern, after - before);
+    }
   }
   while (sent < messages && problems.length === 0) {
     for (let place = 0; place < batch && sent < messages; place += 1)
@@ -171,11 +189,8 @@ export async function runFuzz(
   if (writes === 0) problems.push('no write was acknowledged');
   if (refusedByServer !== byKind['over-max-payload'])
     problems.push(`of ${byKind['over-max-payload']} messages over max_payload the server refused ${refusedByServer}`);
-  const listeners = deliveredSince(listenersBefore, await listenersOf(cluster.nats.monitorUrl ?? '', ownNames));
-  const reached = deliveredByPattern(listeners);
   for (const [pattern, delivered] of reached)
-    if (delivered < payloadKinds.length - 1)
-      problems.push(`only ${delivered} messages came to who listens to ${pattern}`);
+    if (delivered < deliveredMin) problems.push(`only ${delivered} messages came to who listens to ${pattern}`);
   await attacker.close();
   await cluster.agrees(60_000).catch((error: unknown) => problems.push(String(error)));
   await watchers.look().catch((error: unknown) => problems.push(`the console is of no use any more: ${String(error)}`));
@@ -216,19 +231,10 @@ function targetFor(pattern: string, random: Random, world: World): Target {
   return { subject: anySubjectOf(pattern), honest: { v: 1, ok: true, id: 'fuzz', result: {} } };
 }
 
-/** What each was handed meanwhile, of those who listened all the time. */
-function deliveredSince(before: readonly Listener[], after: readonly Listener[]): readonly Listener[] {
-  return before.flatMap(({ who, pattern, delivered }) => {
-    const now = after.find((each) => each.who === who && each.pattern === pattern);
-    return now === undefined ? [] : [{ who, pattern, delivered: now.delivered - delivered }];
-  });
-}
-
-/** Of a queue group one gets each message, so those who listen to the same are counted together. */
-function deliveredByPattern(listeners: readonly Listener[]): ReadonlyMap<string, number> {
-  const sums = new Map<string, number>();
-  for (const { pattern, delivered } of listeners) sums.set(pattern, (sums.get(pattern) ?? 0) + delivered);
-  return sums;
+/** One member of a queue group gets each message, so all listeners are counted together. Undefined if nobody listens. */
+function deliveredTo(pattern: string, listeners: readonly Listener[]): number | undefined {
+  const found = listeners.filter((each) => each.pattern === pattern);
+  return found.length === 0 ? undefined : found.reduce((sum, { delivered }) => sum + delivered, 0);
 }
 
 /**

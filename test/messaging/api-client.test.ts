@@ -105,7 +105,7 @@ test('a change that got no answer may have been made: the error says so, and nam
     callback: (_error, message) => void asked.add((message.json() as { requestId: string }).requestId),
   });
   await leader.flush();
-  const reach = ['--nats', server.url, '--cluster', cluster, '--timeout', '300ms'];
+  const reach = ['--nats', server.url, '--cluster', cluster, '--timeout', '2s'];
   const { code, stderr } = await runQuorate(['model', 'create', 'service', '--name', 'perhaps', ...reach]);
   const [id] = asked;
   t.is(code, 1);

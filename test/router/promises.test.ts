@@ -9,7 +9,7 @@ import { serviceLimits } from '../../node/server/routers/limits.js';
 import { startNatsServer } from '../support/nats.js';
 import { seededRandom } from '../support/random.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
-import { eventually } from '../support/wait.js';
+import { eventually, patiently } from '../support/wait.js';
 import { clusterName, type FakeCluster } from './support/fake-cluster.js';
 import { anyList, isGoodAfter } from './support/lists.js';
 import { ModelSource } from './support/source.js';
@@ -634,7 +634,7 @@ test('an alert that is sent again, because the answer was lost, is one event', a
   t.teardown(() => connection.close());
   const alert = { v: 1, id: 'same-id-1', router: 'raw', code: 'test', severity: 'info', message: 'm', details: [] };
   for (let attempt = 0; attempt < 3; attempt += 1) {
-    const answer = await connection.request(subjects.routerRequest('raw', 'alert'), JSON.stringify(alert));
+    const answer = await connection.request(subjects.routerRequest('raw', 'alert'), JSON.stringify(alert), patiently);
     t.like(answer.json(), { ok: true });
   }
   await cluster.flush();
@@ -656,11 +656,12 @@ test('a router cannot speak for another one', async (t) => {
     position,
     incarnation: 9e15,
   };
-  const answer = await connection.request(subject('hello'), JSON.stringify(hello));
+  const answer = await connection.request(subject('hello'), JSON.stringify(hello), patiently);
   t.like(answer.json(), { ok: false, error: { code: 'invalid-request' } });
   const sync = await connection.request(
     subject('sync'),
     JSON.stringify({ v: 1, router: 'r1', want: { what: 'model', cursor: null } }),
+    patiently,
   );
   t.like(sync.json(), { what: 'refused', error: { code: 'invalid-request' } });
   const farewell = {
@@ -777,6 +778,7 @@ test('a disabled router gets no model, and one that missed the word is told agai
   const answer = await connection.request(
     subjects.routerRequest('r1', 'sync'),
     JSON.stringify({ v: 1, router: 'r1', want: { what: 'model', cursor: null } }),
+    patiently,
   );
   t.like(answer.json(), { what: 'refused', error: { code: 'hello-refused' } });
 });

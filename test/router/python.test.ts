@@ -8,7 +8,7 @@ import { checkoutRoot } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';
 import { startProcess } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
-import { eventually } from '../support/wait.js';
+import { eventually, patiently } from '../support/wait.js';
 
 const hasPython = spawnSync('python3', ['--version']).status === 0;
 
@@ -65,6 +65,7 @@ const hasPython = spawnSync('python3', ['--version']).status === 0;
     const answer = await other.request(
       subjects.routerRequest('other', verb),
       JSON.stringify({ router: 'other', ...body }),
+      patiently,
     );
     return (answer.json() as { readonly error?: { readonly code: string } }).error?.code;
   };

@@ -9,7 +9,7 @@ import { SenderLimits } from '../../node/server/limits/senders.js';
 import { TurnQueue, type TurnQueueOptions } from '../../node/server/limits/turn-queue.js';
 import { createLog } from '../../node/server/log/index.js';
 import { startNatsServer } from '../support/nats.js';
-import { eventually } from '../support/wait.js';
+import { eventually, patiently } from '../support/wait.js';
 
 test('a sender may send so much at once, then so much a second; others are not concerned', (t) => {
   let now = 0;
@@ -179,7 +179,9 @@ async function serverWith(requestsPerSecondMax: number) {
   await connection.flush();
   const ask = async (from: string): Promise<ApiResponse> => {
     const body = JSON.stringify({ v: 1, requestId: 'request-1', params: {} });
-    return apiResponseSchema.parse((await client.request(subjects.api('n1', from, 'operation.list'), body)).json());
+    return apiResponseSchema.parse(
+      (await client.request(subjects.api('n1', from, 'operation.list'), body, patiently)).json(),
+    );
   };
   const end = async (): Promise<void> => {
     await Promise.all([connection.close(), client.close()]);

@@ -65,3 +65,6 @@ export async function within<T>(promise: Promise<T>, what: string, timeoutMs = d
     clearTimeout(timer);
   }
 }
+
+/** Options for a bare NATS request that must be answered. The library waits one second, which a busy machine may need. */
+export const patiently = { timeout: defaultTimeoutMs };
