@@ -20,7 +20,7 @@ export interface Incident {
   readonly startedAt: number;
   /** Null while it lasts. */
   readonly endedAt: number | null;
-  /** How long no leader could commit; null: writes went on. */
+  /** How long writes waited for a new leader; null if no leader has measured a wait. */
   readonly writesWaitedMs: number | null;
   /** Oldest first. */
   readonly events: readonly QuorateEvent[];
@@ -43,7 +43,7 @@ interface Trouble {
 
 interface Group {
   readonly troubles: Trouble[];
-  readonly events: QuorateEvent[];
+  readonly events: Set<QuorateEvent>;
   /** When its troubles began and ended. */
   readonly moments: number[];
   writesWaitedMs: number | null;
@@ -85,7 +85,7 @@ class Groups {
     if (held === undefined) {
       // Another event about the same end, such as the leader's, that the member answers again.
       const group = this.#near(at);
-      if (group?.troubles.some((each) => each.key === key) === true) group.events.push(event);
+      if (group?.troubles.some((each) => each.key === key) === true) group.events.add(event);
       return;
     }
     held.trouble.endedAt = at;
@@ -111,13 +111,13 @@ class Groups {
   }
 
   #begin(): Group {
-    const group = { troubles: [], events: [], moments: [], writesWaitedMs: null };
+    const group = { troubles: [], events: new Set<QuorateEvent>(), moments: [], writesWaitedMs: null };
     this.all.push(group);
     return group;
   }
 
   #note(group: Group, event: QuorateEvent, at: number): void {
-    group.events.push(event);
+    group.events.add(event);
     group.moments.push(at);
   }
 }
@@ -139,8 +139,22 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     case 'peer.connected':
       for (const id of ids) groups.close(event, at, away(id), [id, 'came back']);
+      // Only a leader reports this. The member that missed a leader may have restarted, and will not say that it has one.
+      groups.close(event, at, noLeader);
+      return;
+    case 'member.removed':
+    case 'cluster.recovered':
+      for (const id of ids) {
+        groups.close(event, at, away(id), [id, 'was removed']);
+        endAlarms(groups, event, at, id);
+      }
+      return;
+    case 'quorum.regained':
+      // A leader that only hung, or that one member did not hear, goes on without an election.
+      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again']);
       return;
     case 'members.changed':
+      groups.close(event, at, noLeader);
       // A member that was removed is missed no more.
       for (const key of groups.keys())
         if (key.startsWith(away('')) && !ids.some((id) => key === away(id))) groups.close(event, at, key);
@@ -169,7 +183,11 @@ function readStart(groups: Groups, event: ClusterEvent, at: number, id: string):
   if (groups.find(away(id)) === undefined && event.downMs !== undefined)
     openAway(groups, event, at, id, at - event.downMs);
   groups.close(event, at, away(id), [id, 'came back']);
-  // Alarms end with the process that raised them.
+  endAlarms(groups, event, at, id);
+}
+
+/** Alarms end with the process that raised them, or with its membership. */
+function endAlarms(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   for (const key of groups.keys()) if (key.startsWith(alarmOf(id, ''))) groups.close(event, at, key);
 }
 
@@ -202,7 +220,7 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   held.endedAt ??= at;
   const group = groups.all.find(({ troubles }) => troubles.includes(held));
   if (group === undefined) return;
-  if (!group.events.includes(event)) group.events.push(event);
+  group.events.add(event);
   group.writesWaitedMs = (group.writesWaitedMs ?? 0) + waitedMs;
 }
 
@@ -247,13 +265,15 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
     startedAt: Math.min(...troubles.map(({ startedAt }) => startedAt)),
     endedAt: ends.includes(null) ? null : Math.max(...ends.map((each) => each ?? 0)),
     writesWaitedMs,
-    events,
+    events: [...events],
   };
 }
 
 /** How the words go on after several names. */
 const ofSeveral: Readonly<Record<string, string>> = {
   'was stopped': 'were stopped',
+  'was removed': 'were removed',
+  'was heard again': 'were heard again',
   'was elected': 'were elected in turn',
   'lost its quorum': 'lost their quorum',
 };
@@ -270,6 +290,24 @@ function inWords(troubles: readonly Trouble[], writesWaitedMs: number): string {
       return [`${listed([...names])} ${names.size > 1 ? (ofSeveral[words] ?? words) : words}`];
     })
     .join('; ');
+}
+
+const threatsToWrites: ReadonlySet<string> = new Set([
+  'quorum.lost',
+  'state.is_leaderless',
+  'writes-stalled',
+  'storage-full',
+]);
+
+/** Continues "writes …". Only a newly elected leader measures a wait, so a missing figure does not prove that writes went on. */
+export function writesDuring({ writesWaitedMs, events }: Incident): string {
+  if (writesWaitedMs !== null) return `waited ${inSeconds(writesWaitedMs)}`;
+  const kinds = events.map((event) => {
+    if (event.namespace === 'alert') return event.alarm?.code ?? '';
+    return event.namespace === 'cluster' ? event.eventType : '';
+  });
+  const starts = kinds.filter((kind) => kind === 'controller.started').length;
+  return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'went on';
 }
 
 /** `0.4 s`, `12 s`, `3 min` */

@@ -87,6 +87,7 @@ test.serial('leadership, membership and quorum are told under their names', asyn
   await cluster.restart(other);
   await told('quorum.regained');
   await told('peer.disconnected');
+  types.length = 0;
   await cluster.restart(former);
   await told('peer.connected');
   await cluster.startBlank('n4');

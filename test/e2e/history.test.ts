@@ -6,7 +6,7 @@ import { eventually } from '../support/wait.js';
 
 const typeOf = (event: QuorateEvent): string => ('eventType' in event ? event.eventType : event.namespace);
 
-test('after the leader was killed and all were restarted, every member tells what happened', async (t) => {
+test.serial('after the leader was killed and all were restarted, every member tells what happened', async (t) => {
   const cluster = await startCluster({ controllers: 3 });
   const began = Date.now();
   const killed = await cluster.leader();
@@ -45,5 +45,29 @@ test('after the leader was killed and all were restarted, every member tells wha
   t.deepEqual(times, [...times].sort().reverse(), 'newest first');
   for (const type of ['peer.disconnected', 'peer.connected', 'leadership.gained', 'created'])
     t.true(events.map(typeOf).includes(type), type);
+  await cluster.end();
+});
+
+test.serial('every incident ends when the cluster is whole again, whoever leads by then', async (t) => {
+  const cluster = await startCluster({ controllers: 3 });
+  const incidentsNow = async () => (await readIncidents(cluster.api, { since: 0 })).incidents;
+  const [first = '', second = ''] = await cluster.followers();
+  const heard = new Set<string>();
+  cluster.api.watchEvents((event) => heard.add(typeOf(event)), 'cluster.>');
+  cluster.pause(first);
+  await eventually(() => heard.has('peer.disconnected'), { what: 'the leader to miss a follower' });
+  cluster.pause(second);
+  await eventually(() => heard.has('state.is_leaderless'), { what: 'the leader to have stepped down' });
+  for (const id of [first, second]) cluster.resume(id);
+  const incidents = await eventually(
+    async () => {
+      const found = await incidentsNow();
+      return (
+        found.some(({ cause }) => cause.includes('writes waited')) && found.every(({ endedAt }) => endedAt) && found
+      );
+    },
+    { what: 'the incident to end' },
+  );
+  t.regex(incidents.map(({ cause }) => cause).join(), /came back/);
   await cluster.end();
 });

@@ -6,6 +6,7 @@ import {
   type Incident,
   incidentsOf,
   type QuorateEvent,
+  writesDuring,
 } from '../../messaging/index.js';
 
 const began = Date.parse('2026-12-20T10:00:00Z');
@@ -157,4 +158,27 @@ test('an alarm ends with the process that raised it; a failed operation is over 
       ['c1: past-lost', 'c1 has past-lost', false],
     ],
   );
+});
+
+test('an incident without a leader also ends without an election', (t) => {
+  const ends = [
+    said(5, 'c3', 'quorum.regained', { leaderId: 'c1' }),
+    said(5, 'c1', 'peer.connected', about('c3')),
+    said(5, 'c1', 'members.changed', about('c1', 'c2')),
+  ];
+  for (const end of ends) t.deepEqual(incidentsOf([said(0, 'c3', 'state.is_leaderless'), end]).map(took), [5]);
+});
+
+test('the alarm of a member that was removed is over, although the member never says so', (t) => {
+  const events = [alarm(0, 'c3', 'damaged', 'raised'), said(60, 'c1', 'member.removed', about('c3'))];
+  t.deepEqual(incidentsOf(events).map(took), [60]);
+});
+
+test('a wait that nobody has measured is not told as writes that went on', (t) => {
+  const writes = (...events: QuorateEvent[]) => incidentsOf(events).map(writesDuring).join();
+  const started = (id: string) => said(60, id, 'controller.started', { ...about(id), downMs: 60_000 });
+  t.is(writes(said(0, 'c3', 'state.is_leaderless')), 'may have stopped');
+  t.is(writes(alarm(0, 'c1', 'writes-stalled', 'raised')), 'may have stopped');
+  t.is(writes(started('c1'), started('c2')), 'may have stopped');
+  t.is(writes(started('c1')), 'went on');
 });

@@ -155,7 +155,8 @@ export class LeaderDuties {
     for (const id of ids) {
       const [was, is] = [role(before, id), role(after, id)];
       if (was === undefined) events.cluster('member.added', { index, message: `${id} was added as ${is}` });
-      else if (is === undefined) events.cluster('member.removed', { index, message: `${id} was removed` });
+      else if (is === undefined)
+        events.cluster('member.removed', { index, peers: [{ id }], message: `${id} was removed` });
       else if (was === 'learner' && is === 'voter')
         events.cluster('member.promoted', { index, message: `${id} was promoted to voter` });
     }
@@ -190,11 +191,12 @@ export class LeaderDuties {
       if (id === nodeId) continue;
       const isConnected = isActive(progress, tickMs);
       const was = this.#connected.get(id);
+      // A new leader also reports the first answer of each member, because an earlier leader may have reported it as away.
+      if (was === isConnected || (isConnected && !progress.everHeard)) continue;
       this.#connected.set(id, isConnected);
-      // A new leader has just begun to listen, so its first observations are not changes.
-      if (was === undefined || was === isConnected) continue;
       const peers = [{ id }];
-      if (isConnected) events.cluster('peer.connected', { peers, message: `${id} answers again` });
+      const message = was === undefined ? `${id} follows ${nodeId}` : `${id} answers again`;
+      if (isConnected) events.cluster('peer.connected', { peers, message });
       else events.cluster('peer.disconnected', { peers, message: `${id} does not answer` });
     }
   }
