@@ -2,14 +2,13 @@
 import { Box } from 'ink';
 import { confirmationOf } from '../state/actions/change.js';
 import { barredBy } from '../state/actions/offers.js';
-import { clusterText } from '../state/data/contexts.js';
 import { bodyRows } from '../state/layout.js';
 import type { ChangeOverlay, State } from '../state/state.js';
 import { entityYaml, type FieldChange, fieldChanges } from '../state/words/entity-document.js';
 import { formatAge, plural } from '../state/words/format.js';
 import { textLines } from '../state/words/yaml.js';
 import { glyphs } from '../theme.js';
-import { inputSpans } from './components/frame.js';
+import { confirmationSpans } from './components/confirmation.js';
 import { headingSpans } from './components/heading.js';
 import { Line, type Spans } from './components/line.js';
 import { errorLines } from './details.js';
@@ -38,12 +37,7 @@ function promptSpans(state: State, dialog: ChangeOverlay): Spans | null {
   if (dialog.phase.step !== 'shown') return null;
   const barred = barredBy(state);
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return [
-    { text: ' Type ' },
-    { text: confirmationOf(dialog), tone: 'key' },
-    { text: ` to ${purposes[dialog.aim]} in ${clusterText(state)}: ` },
-    ...inputSpans(dialog.input),
-  ];
+  return confirmationSpans(state, confirmationOf(dialog), purposes[dialog.aim], dialog.input);
 }
 
 const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const;
@@ -60,7 +54,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
       return [
         title([{ text: 'this cannot be saved', tone: 'bad' }]),
         ...errorLines(phase.error, width),
-        keyLine('e', 'opens the editor again; your text is kept'),
+        keyLine('e', 'open the editor again; your text is kept'),
       ];
     case 'reading':
       return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
@@ -91,10 +85,10 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
         keyLine(
           'r',
           phase.requestId !== null
-            ? 'sends it again with the same request id: it is saved only once'
+            ? 'send the same request again: it is saved only once'
             : base === null
-              ? 'opens the editor again; your text is kept'
-              : 'reads the current version, and applies your change to it',
+              ? 'open the editor again; your text is kept'
+              : 'apply your change to the current version',
         ),
       ];
   }

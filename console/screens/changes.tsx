@@ -5,14 +5,13 @@ import type { PastChange, UndoObstacle, UndoPlan } from '../../messaging/schemas
 import { keyFor } from '../keys.js';
 import { barredBy } from '../state/actions/offers.js';
 import { mayOverwrite, mayTypeUndo, type UndoOverlay } from '../state/actions/undo.js';
-import { clusterText } from '../state/data/contexts.js';
 import { bodyRows } from '../state/layout.js';
 import type { State } from '../state/state.js';
 import { formatAge, formatCount, formatTime } from '../state/words/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../state/words/past-changes.js';
 import { glyphs } from '../theme.js';
 import { changeOfField } from './change.js';
-import { inputSpans } from './components/frame.js';
+import { confirmationSpans } from './components/confirmation.js';
 import { headingSpans } from './components/heading.js';
 import { Line, type Spans } from './components/line.js';
 import { errorLines } from './details.js';
@@ -42,7 +41,7 @@ export function pastChangeLines(state: State, change: PastChange): readonly Span
     ...fieldLines(about, width),
     ...details,
     [],
-    keyLine(keyFor(state.keymap, 'undo'), 'undo it: shows first what that would do'),
+    keyLine(keyFor(state.keymap, 'undo'), 'undo it, after a preview'),
   ];
 }
 
@@ -74,12 +73,7 @@ export function Undo({ state, dialog }: { readonly state: State; readonly dialog
 function promptSpans(state: State, { input }: UndoOverlay): Spans {
   const barred = barredBy(state);
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return [
-    { text: ' Type ' },
-    { text: state.cluster, tone: 'key' },
-    { text: ` to undo it in ${clusterText(state)}: ` },
-    ...inputSpans(input),
-  ];
+  return confirmationSpans(state, state.cluster, 'undo it', input);
 }
 
 function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
@@ -115,7 +109,7 @@ function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
         ...errorLines(phase.error, width),
         keyLine(
           keyFor(state.keymap, 'again'),
-          phase.retry === null ? 'ask again' : 'ask again with the same request id: it is undone at most once',
+          phase.retry === null ? 'ask again' : 'send the same request again: it runs only once',
         ),
       ];
   }
@@ -135,7 +129,7 @@ function planLines(
     [],
     ...obstacles.flatMap((each) => obstacleLines(each, width)),
     ...(overwritable
-      ? [keyLine(keyFor(state.keymap, 'overwrite'), 'undo it nevertheless: only the fields below are put back'), []]
+      ? [keyLine(keyFor(state.keymap, 'overwrite'), 'undo it anyway: only the fields below change'), []]
       : []),
     ...(steps.length === 0 && obstacles.length === 0
       ? sentenceLines(glyphs.ok, 'Nothing would change: all is as it was before.', width, 'ok')

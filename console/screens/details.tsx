@@ -17,7 +17,7 @@ import { headingSpans } from './components/heading.js';
 import { justify, type Spans } from './components/line.js';
 import { section } from './member.js';
 import { ageSpans, mendSpans } from './overview.js';
-import { counterLines, type Field, fieldLines, remedyLines, sentenceLines, TextScreen } from './text.js';
+import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 interface ScreenProps {
   readonly state: State;
@@ -165,10 +165,7 @@ export function snapshotLines(state: State, row: SnapshotRow): readonly Spans[] 
     { name: 'Origin', value: row.origin ?? 'unknown' },
     ...(row.problem === null ? [] : [{ name: 'Problem', value: row.problem, tone: 'bad' as const }]),
   ];
-  const keys: Spans = [
-    { text: `   ${keyFor(state.keymap, 'actions')}`, tone: 'key' },
-    { text: ' verify or restore it', tone: 'dim' },
-  ];
+  const keys = keyLine(keyFor(state.keymap, 'actions'), 'verify or restore it');
   return [headingSpans({ title: row.name, width }), ...fieldLines(fields, width), [], keys];
 }
 

@@ -1,6 +1,6 @@
 /** The history: a time line of events and incidents, and the details of one with what came before and after. */
 
-import { inSeconds } from '../../messaging/history/incidents.js';
+import { inSeconds, writesDuring } from '../../messaging/history/incidents.js';
 import { eventKeyOf } from '../../messaging/history/kinds.js';
 import { historyRows } from '../state/data/history.js';
 import type { EventRow, HistoryRow, IncidentRow, State } from '../state/state.js';
@@ -44,7 +44,7 @@ const aroundMax = 200;
 
 function incidentLines(state: State, { incident, level, type, ...row }: IncidentRow): readonly Spans[] {
   const width = state.size.columns;
-  const { title, cause, startedAt, endedAt, writesWaitedMs } = incident;
+  const { title, cause, startedAt, endedAt } = incident;
   const from = startedAt - aroundMs;
   const to = (endedAt ?? row.at) + aroundMs;
   const around = eventsOf(state).filter(({ at }) => at >= from && at <= to);
@@ -55,10 +55,10 @@ function incidentLines(state: State, { incident, level, type, ...row }: Incident
     endedAt === null
       ? { name: 'Ended', value: 'not yet', tone: 'bad' }
       : { name: 'Ended', value: `${formatTime(endedAt)}, after ${inSeconds(endedAt - startedAt)}` },
-    { name: 'Writes', value: writesWaitedMs === null ? 'went on' : `waited ${inSeconds(writesWaitedMs)}` },
+    { name: 'Writes', value: writesDuring(incident) },
   ];
   return [
-    headingSpans({ title, info: infoOf({ level }, endedAt === null ? 'lasts' : 'ended'), width }),
+    headingSpans({ title, info: infoOf({ level }, endedAt === null ? 'ongoing' : 'ended'), width }),
     ...sentenceLines(' ', `${cause}.`, width, 'plain'),
     [],
     ...fieldLines(fields, width),

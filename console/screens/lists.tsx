@@ -62,7 +62,7 @@ function changesInfo(state: State): Spans {
   const { readAt, error, more, forgotten } = state.changes;
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
-  const reach = more ? 'only the newest' : `those up to ${formatPosition(forgotten)} are not kept`;
+  const reach = more ? 'only the newest' : `all after ${formatPosition(forgotten)}`;
   return [{ text: reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(state, readAt, error.message))];
 }
 
@@ -157,7 +157,7 @@ function snapshotsInfo(state: State): Spans {
   // This list is read only every few seconds, so its age is always shown instead of appearing and disappearing.
   const age = readAt === null ? '' : `, read ${formatAge(state.now - readAt)} ago`;
   return [
-    { text: `on ${plural(byNode.size, 'controller')}${age}; a verifies or restores one`, tone: 'dim' },
+    { text: `on ${plural(byNode.size, 'controller')}${age}`, tone: 'dim' },
     ...(silent.length > 0
       ? [{ text: `  ${glyphs.warn} no answer from ${listed(silent)}`, tone: 'warn' as const }]
       : []),

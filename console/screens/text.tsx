@@ -90,8 +90,9 @@ export function remedyLines(remedy: string, width: number): readonly Spans[] {
 /** A key, and what it does here. */
 export function keyLine(key: string, what: string): Spans {
   return [
-    { text: `   ${key}`, tone: 'key' },
-    { text: ` ${what}`, tone: 'dim' },
+    { text: '   Press ', tone: 'dim' },
+    { text: key, tone: 'key' },
+    { text: ` to ${what}`, tone: 'dim' },
   ];
 }
 

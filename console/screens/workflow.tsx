@@ -17,7 +17,7 @@ import { entityTexts } from '../state/words/restored-entities.js';
 import { fitted } from '../state/words/text.js';
 import { operationTitle } from '../state/words/workflow-names.js';
 import { glyphs, type Level, type Tone } from '../theme.js';
-import { inputSpans } from './components/frame.js';
+import { confirmationSpans } from './components/confirmation.js';
 import { headingSpans } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
 import { errorLines } from './details.js';
@@ -52,11 +52,11 @@ export function Preparing({ state, dialog }: { readonly state: State; readonly d
         : [{ text: 'the file could not be prepared; nothing was changed', tone: 'bad' }],
     width,
   });
-  const again: Spans = [
-    { text: '   r', tone: 'key' },
-    { text: ' tries again', tone: 'dim' },
+  const lines = [
+    title,
+    ...errorLines(dialog.error, width),
+    ...(dialog.error === null ? [] : [keyLine('r', 'try again')]),
   ];
-  const lines = [title, ...errorLines(dialog.error, width), ...(dialog.error === null ? [] : [again])];
   return <TextScreen state={state} lines={lines} top={0} />;
 }
 
@@ -73,12 +73,12 @@ function promptSpans(state: State, dialog: WorkflowOverlay): Spans | null {
   }
   if (state.locked)
     return [{ text: ` ${glyphs.warn} The console is locked: `, tone: 'warn' }, { text: 'close, then :unlock' }];
-  return [
-    { text: ' Type ' },
-    { text: phase.step === 'planned' ? phase.plan.confirmation : cancelWord, tone: 'key' },
-    { text: ` to confirm in ${clusterText(state)}: ` },
-    ...inputSpans(dialog.input),
-  ];
+  return confirmationSpans(
+    state,
+    phase.step === 'planned' ? phase.plan.confirmation : cancelWord,
+    'confirm',
+    dialog.input,
+  );
 }
 
 function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
@@ -151,16 +151,11 @@ function refusedInfo(uncertain: boolean): string {
 function againLines(phase: Extract<WorkflowOverlay['phase'], { step: 'refused' }>): readonly Spans[] {
   const what =
     phase.during === 'plan'
-      ? 'runs the checks again'
+      ? 'run the checks again'
       : phase.retry === null
-        ? 'starts again with the checks'
-        : 'sends it again with the same request id: it starts only once';
-  return [
-    [
-      { text: '   r', tone: 'key' },
-      { text: ` ${what}`, tone: 'dim' },
-    ],
-  ];
+        ? 'start again with the checks'
+        : 'send the same request again: it starts only once';
+  return [keyLine('r', what)];
 }
 
 export function watchingLines(state: State, id: string, problem: readonly Spans[]): readonly Spans[] {
@@ -417,9 +412,8 @@ function stepLook(state: StepRecord['state']): { readonly glyph: string; readonl
 
 /** The commands that are still available for the operation. */
 function nextLines({ state, cancellation }: OperationView): readonly Spans[] {
-  const key: Span = { text: '   a', tone: 'key' };
-  if (state === 'failed') return [[key, { text: ' resumes it', tone: 'dim' }], []];
-  return state === 'running' && cancellation === undefined ? [[key, { text: ' cancels it', tone: 'dim' }], []] : [];
+  if (state === 'failed') return [keyLine('a', 'resume it'), []];
+  return state === 'running' && cancellation === undefined ? [keyLine('a', 'cancel it'), []] : [];
 }
 
 /** Reports success only if all verifications have passed. */

@@ -185,7 +185,7 @@ export function overviewLayout(size: Size, body: number, counts: OverviewCounts)
   return { ...common, routers, events: Math.max(0, left - taken - 1) };
 }
 
-/** As many reasons as fit whole. The first is always shown, cut off only on the smallest screens. */
+/** As many reasons as fit whole. The first is always shown, may take a row of the events, and is cut only beyond that. */
 function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewLayout, 'reasons' | 'reasonRows'> {
   let reasons = 0;
   let reasonRows = 0;
@@ -194,7 +194,7 @@ function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewL
     reasons += 1;
     reasonRows += height;
   }
-  return { reasons, reasonRows: Math.min(reasonRows, Math.max(2, room)) };
+  return { reasons, reasonRows: Math.min(reasonRows, Math.max(2, room + 1)) };
 }
 
 const ratesRowsMin = 9;

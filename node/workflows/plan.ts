@@ -6,6 +6,7 @@ import {
   QuorateError,
   type WorkflowParameters,
 } from '../../messaging/index.js';
+import { plural } from '../../messaging/words.js';
 import { workflowOf } from './all.js';
 import type { Check } from './checks/index.js';
 import type { Facts } from './facts.js';
@@ -62,7 +63,7 @@ export function leftOf({ steps, verifications }: Operation): OperationPlan['step
 export function checkFailed(plan: Pick<OperationPlan, 'findings'>): QuorateError {
   const failures = plan.findings.filter(({ outcome }) => outcome === 'fail');
   const [first] = failures;
-  const more = failures.length > 1 ? `, and ${failures.length - 1} more` : '';
+  const more = failures.length > 1 ? `; ${plural(failures.length - 1, 'other check')} failed too` : '';
   return new QuorateError('check-failed', `the check ${first?.check} failed: ${first?.sentence}${more}`, {
     remedy: first?.remedy,
     details: { findings: plan.findings },

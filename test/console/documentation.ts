@@ -27,7 +27,7 @@ export function consoleDocument(): string {
     '',
     '## Changing the model',
     '',
-    '`e` on an entity opens it in `$VISUAL` or `$EDITOR`; `:create service` and `:delete service billing` do what they say. Each change is shown field by field, and asks for the name of the entity. If somebody else changed the entity meanwhile, nothing is overwritten: `r` puts your change on top of the new version, and asks again.',
+    '`e` on an entity opens it in `$VISUAL` or `$EDITOR`; `:delete` deletes it, and `:create service` makes a new one. Each change is shown field by field, and asks for the name of the entity. If somebody else changed the entity meanwhile, nothing is overwritten: `r` puts your change on top of the new version, and asks again.',
     '',
     '## Several clusters',
     '',

@@ -23,3 +23,14 @@ test('every golden frame belongs to a scene', (t) => {
   const files = all.map((golden) => golden.file);
   t.deepEqual(readdirSync(goldenDirectory).sort(byText), files.sort(byText));
 });
+
+test('a narrow terminal shows what is typed to confirm, the cluster, and how many failures it survives', (t) => {
+  const from = '/home/olga/.local/state/quorate/demo/quorate.yaml';
+  for (const scene of ['join-plan', 'undo-shown', 'change-shown'])
+    for (const columns of [60, 80]) {
+      const state = scenes[scene]?.({ columns, rows: 20 });
+      const frame = state === undefined ? '' : frameOf({ ...state, origin: { ...state.origin, from } });
+      t.regex(frame, /Type \w+ to .* in cluster demo.*: \w+▏/u);
+      t.regex(frame, /survives \w+ failure\b/u);
+    }
+});

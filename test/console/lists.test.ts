@@ -58,7 +58,7 @@ function counted(frame: string, title: string, row: RegExp): { readonly shown: n
   const heading = lines[from] ?? '';
   return {
     shown,
-    more: Number(/… (\d+) more \(/u.exec(heading)?.[1] ?? (heading.includes('… all of them (') ? 5 : 0)),
+    more: Number(/… (\d+) more \(/u.exec(heading)?.[1] ?? (heading.includes('… show all (') ? 5 : 0)),
   };
 }
 

@@ -42,7 +42,7 @@ const incidentsSchema = z.object({
       startedAt: z.number(),
       /** Null while it lasts. */
       endedAt: z.number().nullable(),
-      /** How long no leader could commit; null: writes went on. */
+      /** How long writes waited for a new leader; null if no leader has measured a wait. */
       writesWaitedMs: z.number().nullable(),
       /** What it is made of, oldest first, each as `quorate events --json` prints it. */
       events: z.array(eventSchema),

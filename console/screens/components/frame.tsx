@@ -14,7 +14,7 @@ import { bodyRows, flashIndent, flashLines } from '../../state/layout.js';
 import { cursorOf, shownRows } from '../../state/lists/rows.js';
 import { type Place, placeOf, type State, withView } from '../../state/state.js';
 import { formatClock, formatCount } from '../../state/words/format.js';
-import { graphemes } from '../../state/words/text.js';
+import { cells, graphemes } from '../../state/words/text.js';
 import { operationTitle } from '../../state/words/workflow-names.js';
 import { badgeTone, glyphs } from '../../theme.js';
 import { justify, Line, type Span, type Spans, widthOf } from './line.js';
@@ -90,18 +90,11 @@ function operationCrumb({ operations }: State, id: string): string {
 
 function HealthLine({ state }: { readonly state: State }) {
   const { level, sentence } = judgeHealth(state);
-  const [word, ...rest] = sentence.split(':');
-  const badge = rest.length === 0 ? sentence : `${word}:`;
-  return (
-    <Line
-      spans={[
-        { text: ' ' },
-        { text: ` ${glyphs[level]} ${badge}`, tone: badgeTone(level) },
-        { text: `${rest.join(':')} `, tone: badgeTone(level) },
-      ]}
-      width={state.size.columns}
-    />
-  );
+  const { columns } = state.size;
+  const whole = ` ${glyphs[level]} ${sentence} `;
+  // On a narrow screen, the number of failures that the cluster survives matters more than the name of its leader.
+  const text = cells(whole) < columns ? whole : whole.replace(/, leader [^\s,]+,/u, ',');
+  return <Line spans={[{ text: ' ' }, { text, tone: badgeTone(level) }]} width={columns} />;
 }
 
 /**
@@ -160,7 +153,7 @@ function footerSpans(state: State): Spans {
     .sort((a, b) => footerRank(a) - footerRank(b));
   let left = columns - 1 - widthOf(right);
   const chosen = new Set<Binding>();
-  for (const entry of [...entries].sort((a, b) => Number(isVital(b)) - Number(isVital(a)))) {
+  for (const entry of [...entries].sort((a, b) => needOf(b) - needOf(a))) {
     const width = widthOf(footerEntry(entry));
     if (width > left) continue;
     left -= width;
@@ -177,9 +170,11 @@ function footerEntry({ keys, footer = '' }: Binding): Spans {
   ];
 }
 
-/** Keys that are always shown, because the operator needs them to find the others, or to leave. */
-function isVital({ action }: Binding): boolean {
-  return ['help', 'palette', 'mend', 'enter', 'back', 'quit'].includes(action);
+/** Keys that get room first: those that find the others or go back, then those that nobody would guess. */
+function needOf({ action }: Binding): number {
+  if (['help', 'palette', 'back'].includes(action)) return 3;
+  if (['actions', 'changes', 'undo'].includes(action)) return 2;
+  return ['mend', 'enter', 'quit'].includes(action) ? 1 : 0;
 }
 
 function worksNow(state: State, { action, keys }: Binding): boolean {

@@ -11,14 +11,15 @@ interface HeadingProps {
 }
 
 /** Smallest width of a title beside long information. */
-const titleWidthMin = 12;
+const titleWidthMin = 34;
+const infoWidthMin = 20;
 
 export function headingSpans({ title, info = [], width, active = false }: HeadingProps): Spans {
   // Cut the title instead of the information, and in the middle, because names often differ at the end.
   const room = width - widthOf(info) - 2;
   const left: Spans = [
     {
-      text: info.length === 0 ? title : cutMiddle(title, Math.max(titleWidthMin, room)),
+      text: info.length === 0 ? title : cutMiddle(title, Math.max(Math.min(titleWidthMin, width - infoWidthMin), room)),
       tone: active ? 'heading' : 'strong',
     },
     { text: info.length === 0 ? '' : '  ' },

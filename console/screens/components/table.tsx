@@ -217,7 +217,7 @@ export function filterSpans<Name extends ListName>(state: State, name: Name): Sp
 export function moreSpans(state: State, name: ListName, height: number, screen: Digit, width: number): Spans {
   const hidden = shownRows(state, name).rows.length - height;
   if (hidden <= 0) return [];
-  const count = height === 0 ? 'all of them' : `${formatCount(hidden)} more`;
+  const count = height === 0 ? 'show all' : `${formatCount(hidden)} more`;
   const fits = cells(`  … ${count} (key 3)`) <= width;
   return [
     { text: fits ? `  … ${count} (key ` : '  … (key ', tone: 'dim' },

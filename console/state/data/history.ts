@@ -100,7 +100,7 @@ export function historyRows(state: State): readonly HistoryRow[] {
 function rowOfIncident(incident: Incident): IncidentRow {
   const { title, cause, startedAt, endedAt, events, id } = incident;
   const last = events.at(-1)?.timestamp;
-  const took = endedAt === null ? 'lasts' : inSeconds(endedAt - startedAt);
+  const took = endedAt === null ? 'ongoing' : inSeconds(endedAt - startedAt);
   const sentence = `Incident: ${title}, ${took}: ${cause}`;
   return {
     key: `incident ${id}`,

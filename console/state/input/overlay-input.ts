@@ -82,7 +82,7 @@ function inPalette(
     case 'back':
       return [withView(state, { overlay: null }), []];
     case 'enter': {
-      if (chosen === undefined) return flashed(state, 'info', `There is no command "${overlay.input.text}".`);
+      if (chosen === undefined) return flashed(state, 'info', noCommand(overlay.input.text));
       const history = [...state.view.history.filter((each) => each !== chosen.id), chosen.id].slice(-historyMax);
       const [done, effects] = runCommand(withView(state, { history }), chosen);
       return [done, [{ type: 'remember', history }, ...effects]];
@@ -100,6 +100,12 @@ function inPalette(
       return input === null ? [state, []] : put({ input, index: 0, recall: 0 });
     }
   }
+}
+
+function noCommand(text: string): string {
+  return /^\s*(edit|delete|changes)\b/iu.test(text)
+    ? 'Select the entity first: :model lists them.'
+    : `There is no command "${text}".`;
 }
 
 /** Moving up from the first row recalls earlier commands, newest first. */

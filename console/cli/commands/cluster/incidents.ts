@@ -64,7 +64,7 @@ function columns(out: Output): readonly Column<Incident>[] {
     },
     {
       title: 'STATE',
-      value: ({ endedAt }) => (endedAt === null ? 'lasts' : 'ended'),
+      value: ({ endedAt }) => (endedAt === null ? 'ongoing' : 'ended'),
       paint: ({ endedAt }, text) => out.style(endedAt === null ? 'bad' : 'dim', text),
     },
     { title: 'INCIDENT', value: (row) => row.title, isName: true },

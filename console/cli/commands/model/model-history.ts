@@ -62,7 +62,7 @@ export const modelHistoryCommand = defineCommand({
       if (found.changes.length > 0) out.print(tableLines(out, found.changes, columns(context)).join('\n'));
       out.note(
         found.next === null
-          ? `Changes up to ${formatPosition(found.forgotten)} are not kept.`
+          ? `${found.changes.length === 0 ? 'No changes' : 'These are all changes'} after ${formatPosition(found.forgotten)}, where the history begins.`
           : `There are older ones: --limit ${limit * 5}.`,
       );
     });

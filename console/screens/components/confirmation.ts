@@ -1,0 +1,29 @@
+/** The line that asks for a name before a change. */
+import { clusterText } from '../../state/data/contexts.js';
+import type { TextInput } from '../../state/input/text-input.js';
+import type { State } from '../../state/state.js';
+import { cells, cutMiddle } from '../../state/words/text.js';
+import { inputSpans } from './frame.js';
+import type { Spans } from './line.js';
+
+/** A shorter piece of a path says nothing. */
+const sourceWidthMin = 12;
+
+/** On a narrow screen the question gets shorter, so that the operator still sees the answer. */
+export function confirmationSpans(state: State, word: string, purpose: string, input: TextInput): Spans {
+  const room = state.size.columns - cells(` Type ${word}: ▏`) - Math.max(cells(word), cells(input.text));
+  const inCluster = ` to ${purpose} in cluster ${state.cluster}`;
+  const source = cutMiddle(state.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
+  const questions = [
+    ` to ${purpose} in ${clusterText(state)}`,
+    `${inCluster} (${source})`,
+    inCluster,
+    ` to ${purpose}`,
+  ];
+  return [
+    { text: ' Type ' },
+    { text: word, tone: 'key' },
+    { text: `${questions.find((each) => cells(each) <= room) ?? ''}: ` },
+    ...inputSpans(input),
+  ];
+}
