@@ -12,15 +12,13 @@
  * back {@link journalIndexesMax} entries. A copy that arrives even later is judged anew, and then the id (`already-exists`)
  * or the version still protects requests that name one.
  */
-import {
-  type Entity,
-  type FeatureGate,
-  type Member,
-  type Operation,
-  supportedVersions,
-  type Timeline,
-  type VersionRange,
-} from '../../messaging/index.js';
+
+import type { FeatureGate } from '../../messaging/feature-gates.js';
+import type { Timeline } from '../../messaging/position.js';
+import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { Operation } from '../../messaging/schemas/operations.js';
+import type { Member } from '../../messaging/schemas/status.js';
 import { applyConfChange, type ConfChange, type Configuration, type Entry, membersOf } from '../raft/index.js';
 import { type Command, decodeCommand, decodeMembershipContext, type EntityCommand } from './commands.js';
 import { applyEntityCommand, isRepeated } from './entities.js';

@@ -8,16 +8,13 @@
  * command must stop: if it skipped the command, its model would silently differ from the others' for ever.
  */
 import { decode, Encoder } from '@msgpack/msgpack';
-import {
-  type Entity,
-  type EntityPatch,
-  featureGates,
-  type Member,
-  type Operation,
-  QuorateError,
-  supportedVersions,
-  type Timeline,
-} from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { featureGates } from '../../messaging/feature-gates.js';
+import type { Timeline } from '../../messaging/position.js';
+import { supportedVersions } from '../../messaging/protocol.js';
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import type { Operation } from '../../messaging/schemas/operations.js';
+import type { Member } from '../../messaging/schemas/status.js';
 
 /** Stamp on each request that changes something. */
 export interface Stamp {

@@ -1,5 +1,6 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
-import { canonicalJson, type Entity, type EntityPatch } from '../../messaging/index.js';
+import { canonicalJson } from '../../messaging/entity-hash.js';
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
 import { merge } from './history.js';
 import { invariant } from './invariant.js';

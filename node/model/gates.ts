@@ -6,7 +6,8 @@
  * controller that joins at the same time cannot slip in: no gate is raised while an operation is under way, and a join reads
  * the gates again after its own record is committed.
  */
-import { isFeatureGate, understandsGate, type VersionRange } from '../../messaging/index.js';
+import { isFeatureGate, understandsGate } from '../../messaging/feature-gates.js';
+import type { VersionRange } from '../../messaging/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';
 import { type GateRaiseCommand, UnappliableEntry } from './commands.js';
 import { isUnderWay } from './operations.js';

@@ -8,7 +8,7 @@
  * that reads inside one transaction.
  */
 import { createHash, type Hash } from 'node:crypto';
-import { canonicalJson, EntityHash } from '../../messaging/index.js';
+import { canonicalJson, EntityHash } from '../../messaging/entity-hash.js';
 import { everyEntity } from './resolve.js';
 import { byCodeUnit, type ModelStore, recordBuckets } from './store.js';
 

@@ -1,5 +1,6 @@
 /** Finds the identities, services and routers that a policy joins, by the rules of `messaging/selection.ts`. */
-import { type Entity, type PolicySide, policySides, selectionOf, selects } from '../../messaging/index.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import { type PolicySide, policySides, selectionOf, selects } from '../../messaging/selection.js';
 import { byCodeUnit, type ModelStore } from './store.js';
 
 const pageSize = 500;

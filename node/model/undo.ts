@@ -2,7 +2,8 @@
  * The inverse of changes. An undo is made of the same commands as every other change, so the state machine judges it as it
  * judges those, and an undo can be undone.
  */
-import { canonicalJson, type Entity, type EntityPatch } from '../../messaging/index.js';
+import { canonicalJson } from '../../messaging/entity-hash.js';
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { EntityCommand, Stamp } from './commands.js';
 import { type Content, contentAfter, contentBefore, contentOf } from './history.js';
 import type { ChangeRow } from './store.js';

@@ -2,7 +2,9 @@
  * Decides whether an operator may cancel an operation, or resume a failed one. Pure: it turns the present record into the
  * new one. The caller writes the new record by compare-and-set, so that the log decides between it and the next step.
  */
-import { isAsked, type Operation, QuorateError, type StepRecord } from '../../messaging/index.js';
+
+import { QuorateError } from '../../messaging/errors.js';
+import { isAsked, type Operation, type StepRecord } from '../../messaging/schemas/operations.js';
 import type { Step, Workflow } from './definition.js';
 import { stepOf, stepsOf } from './record.js';
 

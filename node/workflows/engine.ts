@@ -5,16 +5,15 @@
  */
 
 import { canonicalJson } from '../../messaging/entity-hash.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import type { FeatureGate } from '../../messaging/feature-gates.js';
+import type { ApiResult } from '../../messaging/schemas/api.js';
 import {
-  type ApiResult,
-  type FeatureGate,
   isAsked,
   type Operation,
   type OperationPlan,
-  QuorateError,
-  toQuorateError,
   type WorkflowParameters,
-} from '../../messaging/index.js';
+} from '../../messaging/schemas/operations.js';
 import { isUnderWay, type OperationRecord } from '../model/index.js';
 import type { Actions } from './actions.js';
 import { workflowOf, workflows } from './all.js';

@@ -4,7 +4,8 @@
  * moves to a voter that knows the workflow. If there is none, the operation waits, the operator is told, and the leader
  * looks again later.
  */
-import { agreeVersion, type Operation, type VersionRange } from '../../messaging/index.js';
+import { agreeVersion, type VersionRange } from '../../messaging/protocol.js';
+import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Actions } from './actions.js';
 import type { Workflow } from './definition.js';
 

@@ -4,7 +4,9 @@
  * followed, or after a time limit. If the controller stops at any step, it starts again in its old or its new mode, and the
  * operation goes on.
  */
-import { formatPosition, type IndexType, type QuorateError } from '../../messaging/index.js';
+
+import type { QuorateError } from '../../messaging/errors.js';
+import { formatPosition, type IndexType } from '../../messaging/position.js';
 import type { RoutersArrived } from './actions.js';
 import type { Check } from './checks/index.js';
 import type { NoReturn, Step, Verification, Work } from './definition.js';

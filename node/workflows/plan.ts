@@ -1,11 +1,7 @@
 /** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
-import {
-  type Finding,
-  type Operation,
-  type OperationPlan,
-  QuorateError,
-  type WorkflowParameters,
-} from '../../messaging/index.js';
+
+import { QuorateError } from '../../messaging/errors.js';
+import type { Finding, Operation, OperationPlan, WorkflowParameters } from '../../messaging/schemas/operations.js';
 import { plural } from '../../messaging/words.js';
 import { workflowOf } from './all.js';
 import type { Check } from './checks/index.js';

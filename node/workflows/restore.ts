@@ -4,7 +4,8 @@
  * after writes are paused, so that it holds every acknowledged write.
  */
 import { createHash } from 'node:crypto';
-import { formatPosition, toQuorateError } from '../../messaging/index.js';
+import { toQuorateError } from '../../messaging/errors.js';
+import { formatPosition } from '../../messaging/position.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import type { RestoreFile } from './actions.js';

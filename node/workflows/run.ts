@@ -3,7 +3,9 @@
  * run it. The record holds all state that must survive, and is replicated before and after every step, so the next leader
  * needs nothing else.
  */
-import { isAsked, type Operation, QuorateError, toQuorateError } from '../../messaging/index.js';
+
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { isAsked, type Operation } from '../../messaging/schemas/operations.js';
 import type { OperationRecord } from '../model/index.js';
 import type { Actions } from './actions.js';
 import type { Check } from './checks/index.js';

@@ -1,7 +1,7 @@
 /** Functions with which steps wait and propose, always with a time limit and a report of progress. */
 
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import type { Member } from '../../messaging/index.js';
-import { QuorateError, toQuorateError } from '../../messaging/index.js';
 import type { ConfChange, MembershipChange } from '../raft/index.js';
 import type { Work } from './definition.js';
 

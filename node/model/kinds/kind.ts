@@ -1,6 +1,6 @@
 /** Defines kinds of entities, and the field types that they share. */
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/index.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/schema-problem.js';
 import type { EntityReference } from '../store.js';
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type PolicySide, policySides } from '../../../messaging/index.js';
+import { type PolicySide, policySides } from '../../../messaging/selection.js';
 import type { EntityReference } from '../store.js';
 import { defineKind, roles } from './kind.js';
 

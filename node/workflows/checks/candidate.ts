@@ -2,8 +2,9 @@
  * Checks of a controller that is to join. The candidate answers questions, and its clock, disk and connection are measured,
  * because it will serve with them.
  */
-import { agreeVersion } from '../../../messaging/index.js';
+
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats-needs.js';
+import { agreeVersion } from '../../../messaging/protocol.js';
 import { plural } from '../../../messaging/words.js';
 import { gatesBeyond } from '../../model/index.js';
 import type { Facts, Probe } from '../facts.js';

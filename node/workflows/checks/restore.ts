@@ -1,5 +1,6 @@
 /** Checks of a file that is to replace the model. */
-import { type FeatureGate, formatPosition, relateTimelines } from '../../../messaging/index.js';
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { formatPosition, relateTimelines } from '../../../messaging/position.js';
 import { formatCount, plural } from '../../../messaging/words.js';
 import { votersOf } from '../../raft/index.js';
 import type { Facts, KindDifference, RestoreAnswer, RestoreFacts } from '../facts.js';
