@@ -1,5 +1,5 @@
-/** The worker thread: runs one job and sends one answer. See `worker.ts`. */
-import { parentPort, workerData } from 'node:worker_threads';
+/** The worker thread: runs each job that it receives, and sends one answer for it. See `worker.ts`. */
+import { parentPort } from 'node:worker_threads';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { removeDatabase } from '../directory/files.js';
 import { rewriteCopy } from '../exchange/mode-change.js';
@@ -10,10 +10,7 @@ import { inspectSnapshot } from './inspect.js';
 import type { Job, JobOutcome, JobResult } from './worker.js';
 import { copyModel, writeSnapshot } from './write-snapshot.js';
 
-// Both threads come from one build, so the data has the type that `worker.ts` sent.
-const job = workerData as Job;
-
-function perform(): JobResult[Job['job']] {
+function perform(job: Job): JobResult[Job['job']] {
   switch (job.job) {
     case 'write-snapshot':
       return writeSnapshot(job.modelPath, job.path, job.author);
@@ -34,12 +31,12 @@ function perform(): JobResult[Job['job']] {
   }
 }
 
-function outcome(): JobOutcome {
+function outcome(job: Job): JobOutcome {
   try {
-    return { ok: true, result: perform() };
+    return { ok: true, result: perform(job) };
   } catch (error) {
     return { ok: false, error: toQuorateError(error).toWire() };
   }
 }
 
-parentPort?.postMessage(outcome());
+parentPort?.on('message', (job: Job) => parentPort?.postMessage(outcome(job)));

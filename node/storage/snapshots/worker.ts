@@ -2,6 +2,8 @@
  * The worker thread of storage reads and writes whole files, so that the main thread never waits for them. Jobs run one at a
  * time in the order of their calls; an idle thread ends.
  */
+
+import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
 import type { RestoredModel } from '../exchange/restored-model.js';
@@ -43,6 +45,8 @@ export type JobOutcome =
 
 /** Bound on waiting jobs; more are refused with `overloaded`. */
 const jobsMax = 8;
+/** A restore is several jobs in a row, and starting a thread takes longer than most of them. */
+const idleMaxMs = 10_000;
 
 export class StorageWorker {
   #last: Promise<unknown> = Promise.resolve();
@@ -79,17 +83,33 @@ export class StorageWorker {
   }
 }
 
-function runInThread(job: Job): Promise<JobResult[Job['job']]> {
-  const worker = new Worker(new URL('./worker-thread.js', import.meta.url), { workerData: job });
-  return new Promise((resolve, reject) => {
-    worker.once('message', (outcome: JobOutcome) => {
-      if (outcome.ok) resolve(outcome.result);
-      else reject(QuorateError.fromWire(outcome.error));
-    });
-    worker.once('error', reject);
-    // After a message this changes nothing.
-    worker.once('exit', (code) =>
-      reject(new QuorateError('internal', `the thread for snapshots ended with code ${code}`)),
-    );
-  });
+/** The thread that finished a job last. It does not keep the process alive. */
+let spare: { readonly thread: Worker; readonly timer: NodeJS.Timeout } | undefined;
+
+function takeSpare(): Worker | undefined {
+  const thread = spare?.thread;
+  clearTimeout(spare?.timer);
+  spare = undefined;
+  return thread;
+}
+
+function endSpare(): void {
+  void takeSpare()?.terminate();
+}
+
+async function runInThread(job: Job): Promise<JobResult[Job['job']]> {
+  const thread = takeSpare() ?? new Worker(new URL('./worker-thread.js', import.meta.url));
+  thread.ref();
+  thread.postMessage(job);
+  // `once` rejects if the thread fails. Both threads come from one build, so the answer has this type.
+  const [outcome] = (await once(thread, 'message')) as [JobOutcome];
+  if (!outcome.ok) {
+    // A failed job may have left a file open.
+    void thread.terminate();
+    throw QuorateError.fromWire(outcome.error);
+  }
+  endSpare();
+  thread.unref();
+  spare = { thread, timer: setTimeout(endSpare, idleMaxMs).unref() };
+  return outcome.result;
 }
