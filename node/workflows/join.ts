@@ -3,12 +3,13 @@
  * reason.
  */
 import type { OperationParameters } from '../../messaging/index.js';
+import { formatCount } from '../../messaging/words.js';
 import { gatesBeyond } from '../model/index.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { impactWith } from './impact.js';
-import { changeMembership, failed, grouped, waitUntil } from './waits.js';
+import { changeMembership, failed, waitUntil } from './waits.js';
 
 /** A learner with at most this lag counts as caught up; that is less than a moment of load. */
 export const lagSmallMax = 500;
@@ -100,7 +101,7 @@ export const catchUp: Step = {
       },
       otherwise: (last) => failed(`${target} did not catch up within ${catchUpMaxMs / 60_000} minutes: ${last}`),
     });
-    return `caught up to ${grouped(actions.progress(target)?.match ?? 0)} of ${grouped(actions.log().lastIndex)} entries`;
+    return `caught up to ${formatCount(actions.progress(target)?.match ?? 0)} of ${formatCount(actions.log().lastIndex)} entries`;
   },
 };
 
@@ -158,7 +159,7 @@ class CatchUpWatch {
     return {
       says: inSnapshot
         ? ofSnapshot(snapshot)
-        : `caught up to ${grouped(match)} of ${grouped(actions.log().lastIndex)} entries`,
+        : `caught up to ${formatCount(match)} of ${formatCount(actions.log().lastIndex)} entries`,
       steadyMs: this.closeSince === undefined ? -1 : now - this.closeSince,
       stalledMs: now - this.movedAt,
       stalledMaxMs: inSnapshot ? snapshotStallMaxMs : stallMaxMs,
@@ -168,7 +169,7 @@ class CatchUpWatch {
 
 function ofSnapshot(snapshot: { readonly sentBytes: number; readonly totalBytes: number } | null): string {
   if (snapshot === null) return 'waiting for a snapshot';
-  return `receiving a snapshot, ${grouped(Math.round(snapshot.sentBytes / 1024))} of ${grouped(Math.round(snapshot.totalBytes / 1024))} KiB`;
+  return `receiving a snapshot, ${formatCount(Math.round(snapshot.sentBytes / 1024))} of ${formatCount(Math.round(snapshot.totalBytes / 1024))} KiB`;
 }
 
 export const promote: Step = {
@@ -225,11 +226,11 @@ export const appliesAtLeader: Verification = {
       forMs: verificationMaxMs,
       until: () => {
         applied = actions.status(target)?.status.raft?.applied ?? 0;
-        return applied >= goal || `it reports ${grouped(applied)} of ${grouped(goal)} entries applied`;
+        return applied >= goal || `it reports ${formatCount(applied)} of ${formatCount(goal)} entries applied`;
       },
       otherwise: (last) => failed(`${target} does not catch up: ${last}`),
     });
-    return `it has applied ${grouped(applied)} entries; the leader had committed ${grouped(goal)}`;
+    return `it has applied ${formatCount(applied)} entries; the leader had committed ${formatCount(goal)}`;
   },
 };
 

@@ -7,11 +7,12 @@
 
 import type { QuorateError } from '../../messaging/errors.js';
 import { formatPosition, type IndexType } from '../../messaging/position.js';
+import { formatCount } from '../../messaging/words.js';
 import type { RoutersArrived } from './actions.js';
 import type { Check } from './checks/index.js';
 import type { NoReturn, Step, Verification, Work } from './definition.js';
 import { resumeWrites as resumeAfterRestore } from './restore.js';
-import { backupName, failed, grouped, pollIntervalMs, waitUntil } from './waits.js';
+import { backupName, failed, pollIntervalMs, waitUntil } from './waits.js';
 
 export { pauseWrites } from './restore.js';
 
@@ -126,7 +127,9 @@ export const routersArrived: Verification = {
         if (!seen.heardAll) return 'listening for routers that were connected before this controller started';
         if (seen.verified === seen.connected && seen.different.length === 0) return true;
         if (stillMs >= arrivedStillMaxMs)
-          throw givenUp(`, and there was no progress for ${grouped(Math.round(stillMs / 1_000))} s: ${inWords(seen)}`);
+          throw givenUp(
+            `, and there was no progress for ${formatCount(Math.round(stillMs / 1_000))} s: ${inWords(seen)}`,
+          );
         return inWords(seen);
       },
       otherwise: (last) => givenUp(`: ${last}`),
@@ -155,9 +158,9 @@ class Movement {
 
 function inWords({ connected, arrived, verified, waitingFor, different }: RoutersArrived): string {
   if (connected === 0) return 'no router is connected';
-  const said = `${grouped(verified)} of ${grouped(connected)} connected routers have the same model`;
+  const said = `${formatCount(verified)} of ${formatCount(connected)} connected routers have the same model`;
   if (verified === connected) return said;
   const more = waitingFor.length > namedMax ? ` and ${waitingFor.length - namedMax} more` : '';
-  const open = `${said} (${grouped(arrived)} on the new timeline), not yet: ${waitingFor.slice(0, namedMax).join(', ')}${more}`;
+  const open = `${said} (${formatCount(arrived)} on the new timeline), not yet: ${waitingFor.slice(0, namedMax).join(', ')}${more}`;
   return different.length === 0 ? open : `${open}; a different model is on ${different.slice(0, namedMax).join(', ')}`;
 }

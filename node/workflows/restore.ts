@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
+import { formatCount } from '../../messaging/words.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import type { RestoreFile } from './actions.js';
@@ -13,7 +14,7 @@ import { restore as checks, cluster } from './checks/index.js';
 import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import type { RestoreAnswer } from './facts.js';
 import { impactNow } from './impact.js';
-import { backupName, failed, grouped, isPassing, waitUntil } from './waits.js';
+import { backupName, failed, isPassing, waitUntil } from './waits.js';
 
 export const stageMaxMs = 3_600_000;
 /** Time limit for a reachable member that makes no progress with the file. */
@@ -137,7 +138,7 @@ function isExpected({ actions }: Work, id: string, answer: RestoreAnswer | null)
 function inWords(id: string, answer: RestoreAnswer | null): string {
   if (answer === null) return `${id} (no answer)`;
   return answer.state === 'receiving'
-    ? `${id} (${grouped(Math.round(answer.receivedBytes / 1024))} KiB)`
+    ? `${id} (${formatCount(Math.round(answer.receivedBytes / 1024))} KiB)`
     : `${id} (${answer.state})`;
 }
 
@@ -218,7 +219,7 @@ const compactLog: Step = {
   name: 'compact-log',
   title: () => 'Delete the old log, so that unreachable members receive the restored model as a snapshot',
   noReturn: restored,
-  run: async ({ actions }) => `the log begins at index ${grouped(await actions.compactLog())}`,
+  run: async ({ actions }) => `the log begins at index ${formatCount(await actions.compactLog())}`,
 };
 
 const timelineEverywhere: Verification = {

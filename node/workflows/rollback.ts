@@ -3,6 +3,8 @@
  * indexes continue above the highest that was ever used. Removing the others cannot be undone: if the operation ends before
  * the step `count-by-legacy`, a cluster of one remains, and the operation may be started again.
  */
+
+import { formatCount } from '../../messaging/words.js';
 import { membersOf } from '../raft/index.js';
 import { cluster, member, mode } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
@@ -66,7 +68,7 @@ const servesAlone: Verification = {
       },
       otherwise: (last) => failed(`${target} is not standalone: ${last}`),
     });
-    return `its legacy indexes continue after ${actions.position().index.toLocaleString('en-US')}, on epoch ${actions.position().timeline.epoch}`;
+    return `its legacy indexes continue after ${formatCount(actions.position().index)}, on epoch ${actions.position().timeline.epoch}`;
   },
 };
 

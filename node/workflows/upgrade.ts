@@ -4,13 +4,14 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 import type { WorkflowParameters } from '../../messaging/index.js';
+import { formatCount } from '../../messaging/words.js';
 import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';
 import { impactNow } from './impact.js';
 import { appliesAtLeader, catchUpMaxMs } from './join.js';
 import { transferLeadership } from './remove.js';
-import { failed, grouped, waitUntil } from './waits.js';
+import { failed, waitUntil } from './waits.js';
 
 /** Time for the operator to install the new version. */
 export const restartMaxMs = 3_600_000;
@@ -59,12 +60,12 @@ const catchUp: Step = {
       forMs: catchUpMaxMs,
       until: () => {
         const applied = heard(work)?.raft?.applied ?? 0;
-        return applied >= goal || `${target} has applied ${grouped(applied)} of ${grouped(goal)} entries`;
+        return applied >= goal || `${target} has applied ${formatCount(applied)} of ${formatCount(goal)} entries`;
       },
       otherwise: (last) =>
         failed(`it did not catch up: ${last}`, `Check the log, the network and the disk of ${target}.`),
     });
-    return `it has applied ${grouped(goal)} entries`;
+    return `it has applied ${formatCount(goal)} entries`;
   },
 };
 

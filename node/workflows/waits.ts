@@ -100,8 +100,3 @@ export async function changeMembership(
     },
   });
 }
-
-/** `1,204`. */
-export function grouped(amount: number): string {
-  return amount.toLocaleString('en-US');
-}

@@ -12,8 +12,12 @@ export class VirtualClock {
   sleep(durationMs: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted === true) return Promise.resolve();
     return new Promise((resolve) => {
-      this.at(this.timeMs + durationMs, resolve);
-      signal?.addEventListener('abort', () => resolve(), { once: true });
+      const wake = (): void => {
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      this.at(this.timeMs + durationMs, wake);
+      signal?.addEventListener('abort', wake);
     });
   }
 

@@ -1,6 +1,6 @@
 /** Checks of a member that is to be removed, or to lead. */
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
-import { plural } from '../../../messaging/words.js';
+import { formatCount, plural } from '../../../messaging/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
   bestSuccessor,
@@ -130,7 +130,7 @@ export const leaderTransferable: Check = {
     if (successor === null) return fail(`${target} leads, and no other voter is healthy`);
     const lag = progressOf(facts, successor)?.lag ?? 0;
     return lag > transferLagMax
-      ? fail(`${target} leads, and ${successor} is ${lag.toLocaleString('en-US')} entries behind`)
+      ? fail(`${target} leads, and ${successor} is ${formatCount(lag)} entries behind`)
       : ok(`${target} leads; leadership is first transferred to ${successor}`);
   },
 };
@@ -237,7 +237,7 @@ export const targetCaughtUp: Check = {
       return target === facts.leader.id
         ? ok('it is the leader')
         : fail(`the log of ${target === '' ? 'the other voters' : target} is unknown`);
-    const said = `${target} is ${progress.lag.toLocaleString('en-US')} entries behind`;
+    const said = `${target} is ${formatCount(progress.lag)} entries behind`;
     return progress.lag > transferLagMax || progress.state === 'snapshot' ? fail(said) : ok(said);
   },
 };
