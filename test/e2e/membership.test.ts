@@ -219,8 +219,9 @@ test.serial(
     );
     t.is((error as QuorateError).code, 'check-failed');
     t.regex(JSON.stringify((error as QuorateError).details), /started with --bootstrap/);
+    const asked = ['n1', 'n2', 'n9'].map((node) => cluster.api.request('status.get', {}, { node }));
     t.deepEqual(
-      (await cluster.api.collectStatus(200)).map(({ raft }) => raft?.configuration.voters),
+      (await Promise.all(asked)).map(({ raft }) => raft?.configuration.voters),
       [['n1', 'n2'], ['n1', 'n2'], ['n9']],
       'nothing was changed',
     );
@@ -231,6 +232,16 @@ test.serial(
       (statuses) => [...statuses.values()].every(({ alarms }) => alarms.length === 0),
       'nobody to tell of it any more, neither who leads nor who led',
     );
+
+    // The advice of the refusal, followed to its end.
+    const reset = await runQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n9']);
+    t.is(reset.code, 0, reset.stderr);
+    const blank = await startQuorate(argumentsFor(here.url), { name: 'n9' });
+    await blank.waitForLog('"message":"started"');
+    const join = ['members', 'join', 'n9', '--yes', '--nats', here.url, '--cluster', cluster.name];
+    await eventually(async () => (await runQuorate(join)).code === 0, { what: 'n9 to be heard as blank, and joined' });
+    t.is(await servicesOf('n9'), 20);
+    await blank.stop();
     await cluster.end();
     await Promise.all([here.stop(), elsewhere.stop()]);
   },

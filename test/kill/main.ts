@@ -6,12 +6,14 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { median } from '../bench/measure.js';
 import { startNatsServer } from '../support/nats.js';
 import { readOptions } from '../support/options.js';
 import { startProcess } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
 import { ownMounts } from '../support/small-disk.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
+import { setClusterBack } from './copies.js';
 import { describeRound, describeRounds, type RoundReport, roundReportSchema } from './report.js';
 import { startKillRun } from './rounds.js';
 import { startTogether } from './starts.js';
@@ -32,6 +34,7 @@ const values = readOptions(
       ['--rounds 100 --pasts', 'members come back from older copies, or with nothing'],
       ['--starts 100', 'three controllers started at once by one command, a hundred times: one cluster each'],
       ['--starts 100 --alone', 'the same with --bootstrap on each, which only one may follow'],
+      ['--copies 100', 'a whole cluster comes back from older copies while its router runs, a hundred times'],
       ['--seed 4711 --rounds 3', 'the same rounds again'],
     ],
   },
@@ -64,6 +67,7 @@ const values = readOptions(
       describe:
         'instead: so many clusters, each begun by three controllers that start at once; in every third one is killed, in every third one hangs',
     },
+    copies: { type: 'string', number: 'whole', describe: 'instead: so many clusters that come back from older copies' },
     alone: {
       type: 'boolean',
       default: false,
@@ -176,6 +180,19 @@ async function runStarts(starts: number): Promise<boolean> {
   return wrong === 0;
 }
 
+async function runCopies(count: number): Promise<boolean> {
+  const took: number[] = [];
+  for (let round = 0; round < count; round += 1)
+    await setClusterBack(seededRandom(seed + round)).then(
+      (ms) => took.push(ms),
+      (error: unknown) => console.log(`WRONG with seed ${seed + round}: ${String(error)}`),
+    );
+  const times = `median ${Math.round(median(took))} ms, at most ${Math.round(Math.max(...took))} ms`;
+  console.log(`in ${took.length} of ${count} rounds the router held the model again; ${times}`);
+  return took.length === count;
+}
+
+if (values.copies !== undefined) process.exit((await runCopies(Number(values.copies))) ? 0 : 1);
 if (values.starts !== undefined) process.exit((await runStarts(Number(values.starts))) ? 0 : 1);
 
 const isAlone = jobs === 1 && !values['small-disks'];

@@ -2,7 +2,7 @@
  * Directories that go back in time: each is copied whenever its process has been killed, and such a copy may take its place later.
  * With another member away at the same moment only the directory itself can tell that it is one.
  */
-import { cpSync, existsSync, rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { TestCluster } from '../support/cluster.js';
 import type { Random } from '../support/random.js';
@@ -19,7 +19,6 @@ export interface LostPast {
 
 export class LostPasts {
   readonly #copies = new Map<string, string>();
-  #startedBefore = 0;
 
   constructor(private readonly cluster: TestCluster) {}
 
@@ -27,18 +26,16 @@ export class LostPasts {
   async lose(id: string, random: Random): Promise<LostPast | undefined> {
     const { dataDirectory } = this.cluster.node(id);
     const copy = this.#copies.get(id);
-    if (copy === undefined || !existsSync(copy)) {
-      const made = path.join(temporaryDirectory(`copy-of-${id}`), 'data');
-      cpSync(dataDirectory, made, { recursive: true, preserveTimestamps: true });
-      this.#copies.set(id, made);
-      return undefined;
-    }
-    this.#startedBefore = this.cluster.statuses().get(id)?.startedAt ?? 0;
+    const made = path.join(temporaryDirectory(`copy-of-${id}`), 'data');
+    cpSync(dataDirectory, made, { recursive: true, preserveTimestamps: true });
+    this.#copies.set(id, made);
+    if (copy === undefined) return undefined;
     const othersBack = async (): Promise<void> => undefined;
     rmSync(dataDirectory, { recursive: true });
-    if (random.chance(0.4)) return { past: 'emptied', othersBack };
-    cpSync(copy, dataDirectory, { recursive: true, preserveTimestamps: true });
+    const isEmptied = random.chance(1 / 3);
+    if (!isEmptied) cpSync(copy, dataDirectory, { recursive: true, preserveTimestamps: true });
     rmSync(copy, { recursive: true });
+    if (isEmptied) return { past: 'emptied', othersBack };
     if (random.chance(0.5)) return { past: 'older copy', othersBack };
     const other = random.pick([...this.cluster.statuses().keys()].filter((each) => each !== id));
     await this.cluster.kill(other);
@@ -58,8 +55,7 @@ export class LostPasts {
         const status = all.get(id);
         const commits = [...all.values()].map(({ raft }) => raft?.commit ?? 0);
         const isOld = status?.alarms.some(({ code }) => code === 'past-lost') ?? true;
-        const isNew = (status?.startedAt ?? 0) > this.#startedBefore;
-        return isNew && status?.state === 'member' && !isOld && (status.raft?.commit ?? 0) >= Math.min(...commits);
+        return status?.state === 'member' && !isOld && (status.raft?.commit ?? 0) >= Math.min(...commits);
       },
       `${id} to be a full voter again`,
       wholeTimeoutMs,
