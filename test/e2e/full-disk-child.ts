@@ -3,7 +3,7 @@
  * something does not hold, and says as JSON what it saw.
  */
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type NodeStatus, QuorateError } from '../../messaging/index.js';
 import { inspectDirectory } from '../../node/storage/index.js';
@@ -345,12 +345,9 @@ async function standaloneIsFull(): Promise<void> {
   await cluster.end();
 }
 
-/** What a log needs for some entries, and far less than a copy of the model. */
-const forTheLogBytes = 1 << 20;
-
 /**
- * A restore whose switch finds no room for the new model, on these controllers: the room goes when the old model has been
- * backed up, and the next thing that is written is the entry that switches. Answers who ended over it.
+ * A restore whose switch finds no room for the new model, on these controllers: the room goes when they begin to write it.
+ * Answers who ended over it.
  */
 async function restoreWithoutRoom(
   { cluster, disks }: Awaited<ReturnType<typeof clusterOnSmallDisks>>,
@@ -358,11 +355,7 @@ async function restoreWithoutRoom(
   whom: readonly string[],
 ): Promise<readonly string[]> {
   const parameters = await stage(cluster.api, file);
-  const stop = cluster.api.watchOperations(({ steps }) => {
-    if (steps.find(({ step }) => step === 'back-up')?.state !== 'done') return;
-    stop();
-    for (const id of whom) disks.get(id)?.leave(forTheLogBytes);
-  });
+  for (const [id, { directory }] of disks) if (whom.includes(id)) writeFileSync(path.join(directory, 'shrink'), '');
   await cluster.api.request('operation.start', parameters, { requestId: `without-room-${whom.join('-')}`, timeoutMs });
   await eventually(() => whom.every((id) => !cluster.node(id).isRunning()), { what: 'them to end', timeoutMs });
   for (const id of whom) {
@@ -375,7 +368,9 @@ async function restoreWithoutRoom(
 
 /** The disk is full when the restored model is to take its place: that member ends, says why, and goes on when there is room. */
 async function fullAtTheSwitch(): Promise<void> {
-  const all = await clusterOnSmallDisks(3);
+  const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
+  const env = { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' };
+  const all = await clusterOnSmallDisks(3, { env });
   const { cluster, disks } = all;
   for (const disk of disks.values()) disk.resize(joinBytes);
   const services = async (id: string) => (await cluster.modelOf(id)).map((entity) => entity.id);

@@ -60,12 +60,6 @@ export class SmallDisk {
     if (status !== 0) throw new Error(`cannot change the size: ${stderr}`);
   }
 
-  /** Shrinks the file system until only `bytes` are free; `resize` restores it. */
-  leave(bytes: number): void {
-    const { blocks, bsize } = statfsSync(this.directory);
-    this.resize(blocks * bsize - this.freeBytes() + bytes);
-  }
-
   /** Fills all free space with a file. */
   fill(): void {
     const file = openSync(this.#ballast, 'a');
