@@ -135,7 +135,8 @@ export class Services {
       onChange: () => this.#common.status.changed(),
     });
     this.#operations = operations;
-    this.#leaderTasks = this.#createLeaderTasks(replica, operations);
+    const [lateJoins, lostHistory] = this.#createLeaderTasks(replica, operations);
+    this.#leaderTasks = [lateJoins, lostHistory];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = createRouterService({
       ...{ connection: connections.service, subjects, nodeId, protocol, heartbeatMs: config.routerHeartbeatMs },
@@ -146,6 +147,7 @@ export class Services {
       isCurrent: () => this.#catchUp.leads,
       endpoints: endpointsOf(storage.model, config.cluster, nodeId),
       isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
+      differs: (router, position) => this.#catchUp.leads && lostHistory.differs(router, position),
       publishEvent: (event) => events.routerService(event),
       log: (code, message, fields) => log.error(code, message, fields),
       onMismatch: (claimed, bound) => senders.mismatch('a message', claimed, bound),
@@ -163,7 +165,7 @@ export class Services {
     api.setServing(!rivals.standsAside);
   }
 
-  #createLeaderTasks(replica: Replica, operations: OperationService): readonly LeaderTask[] {
+  #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
     const { config, clock, log, storage, events, state } = this.#common;
     const { nodeId } = config;
     const { alarms, board, rivals } = this.#sources.watches;

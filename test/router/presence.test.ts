@@ -306,3 +306,11 @@ test('routers that were heard before a restart are away, with when they were hea
   t.is(after.online, 1);
   t.deepEqual(after.unpublished(60), []);
 });
+
+test('a router that holds another model is not in sync, whatever its position says', (t) => {
+  const presence = new Presence(options);
+  for (const id of ['r1', 'r2']) presence.heartbeat(beat(id), standing, 0);
+  const compared = { ...standing, differs: (id: string) => id === 'r2' };
+  t.like(presence.view(compared, 0), [{ inSync: true }, { inSync: false }]);
+  t.like(presence.states(compared), { 'in-sync': 1, behind: 1 });
+});

@@ -53,6 +53,7 @@ test('one router begins a timeline once a day, whatever it claims, and none whil
   now = 10_000;
   await history.look();
   t.deepEqual(begun, []);
+  t.deepEqual([history.differs('liar', claimed), history.differs('other', held)], [true, false], 'known meanwhile');
   mustWait = false;
   await history.look();
   t.deepEqual(begun, [2]);

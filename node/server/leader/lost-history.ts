@@ -61,6 +61,8 @@ export class LostHistory {
   #startedAtMs = 0;
   #comparedAtMs = 0;
   #looking = false;
+  /** Routers whose hashes differed at the last comparison, and the timeline of that comparison. */
+  #found: { readonly timeline?: string; readonly routers: ReadonlySet<string> } = { routers: new Set() };
 
   constructor(options: LostHistoryOptions) {
     this.#options = options;
@@ -80,6 +82,13 @@ export class LostHistory {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
     this.#arrival.end();
+  }
+
+  /** Whether the router holds what this history never had. It is then not in sync, also while no new timeline may begin. */
+  differs(router: string, position: Position): boolean {
+    const held = this.#options.reader.position();
+    const { timeline, routers } = this.#found;
+    return (held !== null && isBeyond(position, held)) || (timeline === position.timeline.id && routers.has(router));
   }
 
   async look(): Promise<void> {
@@ -121,9 +130,11 @@ export class LostHistory {
     const sinceMs = now - this.#comparedAtMs;
     if (sinceMs < compareEveryMs && sinceMs > compareForMs) return new Set();
     if (sinceMs >= compareEveryMs) this.#comparedAtMs = now;
+    const timeline = this.#options.reader.position()?.timeline.id;
     const { different, waitingFor } = await this.#arrival.look([]);
     if (waitingFor.length === 0) this.#arrival.end();
-    return new Set(different);
+    this.#found = { timeline, routers: new Set(different) };
+    return this.#found.routers;
   }
 
   #begin(witnesses: readonly Witness[]): void {

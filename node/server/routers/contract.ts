@@ -36,6 +36,8 @@ export interface RouterServiceOptions {
   readonly endpoints: () => EndpointList | null;
   /** Whether a controller has not been heard lately. Default: all are heard. */
   readonly isSilent?: (id: string) => boolean;
+  /** Whether a router is known to hold another model than its position says. Default: none does. */
+  readonly differs?: (router: string, position: Position) => boolean;
   readonly publishEvent: (event: RouterServiceEvent) => void;
   readonly heartbeatMs?: number;
   readonly heartbeatsMissedMax?: number;

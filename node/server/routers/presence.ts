@@ -81,6 +81,8 @@ export interface RouterStates {
 export interface Standing {
   readonly model: Position | null;
   readonly endpoints: Position | null;
+  /** Whether the router is known to hold something else than the model did at that position. */
+  readonly differs?: (router: string, position: Position) => boolean;
 }
 
 /** A router that has not taken the new history after this many heartbeats is told again. */
@@ -392,9 +394,9 @@ export class Presence {
 const twinSentence = 'another process is connected under the same id';
 
 /** A router on another history holds another model, whatever its index. */
-function isInSync({ online, position, follows }: Seen, { model }: Standing): boolean {
+function isInSync({ id, online, position, follows }: Seen, { model, differs }: Standing): boolean {
   if (!online || position === null || (model !== null && !comparable(position, model))) return false;
-  return follows || !isBehind(position, model);
+  return (follows || !isBehind(position, model)) && differs?.(id, position) !== true;
 }
 
 function stateOf(seen: Seen, standing: Standing): keyof RouterStates {

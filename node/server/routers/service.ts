@@ -391,7 +391,8 @@ class NatsRouterService implements RouterService {
   }
 
   #standing(): Standing {
-    return { model: this.#options.model.position(), endpoints: this.#options.endpoints()?.position ?? null };
+    const { model, endpoints, differs } = this.#options;
+    return { model: model.position(), endpoints: endpoints()?.position ?? null, differs };
   }
 
   #helloIn(message: Msg): HelloRequest {
