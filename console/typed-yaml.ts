@@ -46,7 +46,7 @@ export function exactNumber(_key: string, value: unknown, from?: { readonly sour
 export function invisibleCause(text: string, where: string, code: ErrorCode = 'invalid-config'): QuorateError | null {
   const line = text.split('\n').findIndex((each) => /^[\s-]*\u00a0|^[^:#]*:\u00a0|\u00a0$/u.test(each));
   if (line < 0) return null;
-  return new QuorateError(code, `${where}:${line + 1}: a no-break space stands where YAML wants an ordinary one`, {
+  return new QuorateError(code, `${where}:${line + 1}: this is a no-break space, but YAML needs an ordinary one`, {
     remedy:
       'Replace it with a space: it looks the same, and comes with text that is copied from a web page or a document.',
   });

@@ -36,7 +36,7 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
       : `port: ${port}`,
     `pid_file: ${at(fileNames.pid)}`,
     'max_payload: 1MB',
-    '# What a client has not read yet; who is further behind is cut off.',
+    '# Unread data of one client; a client that falls further behind is disconnected.',
     'max_pending: 64MB',
     '',
     'tls {',
@@ -44,7 +44,7 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
     '  timeout: 5',
     '}',
     '',
-    '# Who may connect, and what each may do: rewritten by `quorate auth`. There is nobody else.',
+    '# Who may connect, and what each may do: rewritten by `quorate auth`. All others are refused.',
     'accounts {',
     `  include ./${fileNames.accounts}`,
     '}',
@@ -55,7 +55,7 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
           'cluster {',
           `  name: ${JSON.stringify(`quorate-${cluster}`)}`,
           `  port: ${clusterPort}`,
-          '  # Who shows no certificate of this authority is no server of this cluster.',
+          '  # Each server of this cluster must show a certificate of this authority.',
           '  tls {',
           ...tls.map((line) => `    ${line}`),
           '    verify: true',
@@ -86,7 +86,7 @@ export function accountsConfiguration(deployment: Deployment): string {
     ].join('\n');
   });
   return [
-    '# Made by `quorate auth`, which writes it anew: do not change it.',
+    '# Made by `quorate auth`, which overwrites it: do not change it.',
     `${JSON.stringify(`quorate-${deployment.cluster}`)}: {`,
     '  users: [',
     ...users,

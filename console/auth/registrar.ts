@@ -126,7 +126,7 @@ function requestIn(message: Msg): { readonly publicKey: string } {
   }
   const request = validate(enrolmentRequestSchema, body, 'invalid-request', 'the enrolment');
   if (!isPublicUserKey(request.publicKey))
-    throw new QuorateError('invalid-request', 'the key is no public NKey of a user');
+    throw new QuorateError('invalid-request', 'the key is not a public user NKey');
   return request;
 }
 
@@ -141,6 +141,6 @@ async function tidy(store: AuthStore, say: (sentence: string) => void): Promise<
     const changed = await store.change(now, (held) => held);
     say(`tokens have expired; ${(await reload(store, changed)).sentence}`);
   } catch (error) {
-    say(`expired tokens could not be taken away: ${toQuorateError(error).message}`);
+    say(`expired tokens could not be deleted: ${toQuorateError(error).message}`);
   }
 }

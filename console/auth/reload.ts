@@ -57,7 +57,7 @@ function runCommand(command: string, store: AuthStore): Promise<Reload> {
     const failed = (how: string): void => resolve({ done: false, sentence: `the reload command ${how}: ${command}` });
     child.once('error', (error) => failed(`cannot be run (${error.message})`));
     child.once('exit', (code, signal) => {
-      if (code === 0) resolve({ done: true, sentence: 'the reload command has told the NATS servers' });
+      if (code === 0) resolve({ done: true, sentence: 'the reload command succeeded' });
       else failed(code === null ? `was ended by ${signal}` : `failed with exit code ${code}`);
     });
   });

@@ -163,7 +163,7 @@ export class AuthStore {
       if (isLeftBehind(path)) rmSync(path, { force: true });
       else if (performance.now() > deadline)
         throw new QuorateError('overloaded', `another process changes ${this.directory}`, {
-          remedy: `Wait for it. Where none does: rm ${path}`,
+          remedy: `Wait for it. If no such command is running: rm ${path}`,
         });
       else await sleep(lockPollMs);
     }

@@ -58,7 +58,7 @@ export class RouterRoles {
     if (roles.length === 0)
       return {
         roles,
-        remark: 'it selects no router, and so opens nothing: no router may serve all of its identities and services',
+        remark: 'it selects no router, and so allows nothing: no router may serve all of its identities and services',
       };
     const somewhere = intersection(onIdentities.somewhere, onServices.somewhere).size;
     const narrower = somewhere > roles.length ? `, of ${somewhere} that may serve some of them` : '';

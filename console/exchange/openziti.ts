@@ -165,7 +165,7 @@ class Translation {
       if (!(key in withoutCounterpart) && !withCounterpart.some((each) => each === key))
         this.#notes.push(`${key} (${Array.isArray(value) ? value.length : 'not a list'}) is not known, and left out`);
     for (const [was, is] of this.#renamedAttributes)
-      this.#notes.push(`the role attribute "${was}" is called ${is} here, wherever it stands`);
+      this.#notes.push(`the role attribute "${was}" is called ${is} here, in all entities`);
     return {
       title: 'an export of OpenZiti',
       wanted: this.#wanted,
@@ -187,7 +187,7 @@ class Translation {
     const id = this.#idOf('router', name, identifierPattern);
     if (id === null) return;
     if (id !== name) this.#change('router', name, `its id here is ${id}: start it with that one`);
-    if (router.isTunnelerEnabled === true) this.#change('router', name, 'a tunneler of its own is not known here');
+    if (router.isTunnelerEnabled === true) this.#change('router', name, 'built-in tunnelers are not supported');
     const spec = {
       roleAttributes: this.#attributes('router', name, router.roleAttributes),
       ...(disabled === true ? { disabled } : {}),
@@ -237,7 +237,7 @@ class Translation {
       const { name, type } = policy;
       const leaveOut = (why: string): void => void this.#leftOut.push({ kind: 'policy', name, why });
       if (policy.postureCheckRoles.length > 0) {
-        leaveOut('it asks for posture checks, which are not made here: it would open more than it did');
+        leaveOut('it asks for posture checks, which are not supported: without them it would allow more');
         continue;
       }
       const identityRoles = this.#roles('identity', policy.identityRoles, name);
@@ -251,7 +251,7 @@ class Translation {
       if (id === null) continue;
       if (routers.remark !== '') this.#change('policy', name, routers.remark);
       for (const [side, roles] of Object.entries({ identities: identityRoles, services: serviceRoles }))
-        if (roles.length === 0) this.#change('policy', name, `it selects no ${side}, and so opens nothing`);
+        if (roles.length === 0) this.#change('policy', name, `it selects no ${side}, and so allows nothing`);
       const { semantic: how } = policy;
       const spec = { type, semantic: how, identityRoles, serviceRoles, routerRoles: [...routers.roles] };
       this.#take('policy', id, name, policy.tags, spec);

@@ -60,9 +60,10 @@ export function planImport(source: Source, held: readonly Entity[]): ImportPlan 
       leftOut.push({
         kind,
         name,
-        why: `the id ${wanted.id} is that of another ${kind}, or of this one and it has changed`,
+        why: `the id ${wanted.id} already belongs to an entity with other values`,
       });
-    else if (holder !== undefined) leftOut.push({ kind, name, why: `that name has the ${kind} with the id ${holder}` });
+    else if (holder !== undefined)
+      leftOut.push({ kind, name, why: `the ${kind} with the id ${holder} already has that name` });
     else create.push(wanted);
   }
   return { create, there, leftOut };

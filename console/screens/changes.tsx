@@ -34,7 +34,7 @@ export function pastChangeLines(state: State, change: PastChange): readonly Span
   const details: readonly Spans[] = !isOne
     ? sentenceLines(' ', `The last of them is the ${entity.kind} ${entity.name}.`, width, 'dim')
     : fields === null
-      ? sentenceLines(glyphs.warn, 'What the entity was before is not kept.', width, 'warn')
+      ? sentenceLines(glyphs.warn, 'The previous version of the entity is not kept.', width, 'warn')
       : fields.flatMap((field) => changeOfField(field, width));
   return [
     headingSpans({ title: formatPosition(position), info: [{ text: changeTitle(change) }], width }),
@@ -132,7 +132,7 @@ function planLines(
       ? [keyLine(keyFor(state.keymap, 'overwrite'), 'undo it anyway: only the fields below change'), []]
       : []),
     ...(steps.length === 0 && obstacles.length === 0
-      ? sentenceLines(glyphs.ok, 'Nothing would change: all is as it was before.', width, 'ok')
+      ? sentenceLines(glyphs.ok, 'Nothing would change: the entities already have their earlier values.', width, 'ok')
       : []),
     ...(total > 1
       ? [

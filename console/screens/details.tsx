@@ -60,7 +60,7 @@ export function routerLines(state: State, view: RouterView): readonly Spans[] {
 function troubleLines(view: RouterView, width: number): readonly Spans[] {
   if (view.online && view.inSync) return [];
   const [sentence, remedy] = view.online
-    ? ['The router has not applied the newest changes yet.', 'Wait some seconds. If this lasts, read its log.']
+    ? ['The router has not applied the newest changes yet.', 'Wait some seconds. If this continues, read its log.']
     : ['The router sends nothing.', 'Check that it runs and reaches a NATS server. It catches up by itself.'];
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }

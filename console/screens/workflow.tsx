@@ -123,7 +123,7 @@ function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
   }
 }
 
-const aimWords = { start: '', resume: 'go on: ', cancel: 'cancel: ' } as const;
+const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;
 
 const howWords: Readonly<Record<ResumeHow, string>> = {
   anew: 'It starts again with all its checks, because its steps were undone.',

@@ -239,7 +239,7 @@ function withoutLeader(
     sentence: 'No controller leads now; writes wait for an election.',
     remedy:
       full.length === 0
-        ? 'An election takes under a second. If this lasts, check the network between the voters.'
+        ? 'An election takes under a second. If this continues, check the network between the voters.'
         : `A voter whose disk is full may be unable to vote: free space on ${inOrder(full)}, or bring the others back.`,
     node: null,
   };
@@ -283,7 +283,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       code: 'leader-silent',
       level: 'bad',
       sentence: `Leader ${id} has sent no status for ${formatDuration(age)}, and there is no new leader.`,
-      remedy: 'An election takes under a second. If this lasts, check the other members.',
+      remedy: 'An election takes under a second. If this continues, check the other members.',
       node: id,
     };
     return result(
@@ -366,7 +366,7 @@ function stoppedWrites(
       code: 'writes-stalled',
       level: 'bad',
       sentence: `A majority answers the heartbeats of ${id}, but does not acknowledge its entries.`,
-      remedy: `${id} reconnects and hands leadership over by itself. If this lasts, check the disks and the connection of ${id} to NATS.`,
+      remedy: `${id} reconnects and hands leadership over by itself. If this continues, check the disks and the connection of ${id} to NATS.`,
       node: id,
     },
   };

@@ -227,7 +227,7 @@ export class Applier {
     if (!this.#catchingUp) return answerReads();
     const entries = storage.raft.entries(from, this.#committed + 1, replayBytesMax) ?? [];
     if (entries.length === 0)
-      throw new QuorateError('damaged', `The model stands at ${from - 1}, and the log does not reach back to that.`);
+      throw new QuorateError('damaged', `The model is at ${from - 1}, and the log does not reach back to that.`);
     this.#catchingUp = this.#applyInOrder(entries, (part) => this.#applyParts(part));
     if (this.#catchingUp) scheduler.turn(() => guard(() => this.#catchUp()));
   }
@@ -275,7 +275,7 @@ export class Applier {
     for (let from = this.appliedIndex + 1; from <= through; from = this.appliedIndex + 1) {
       const entries = this.#options.storage.raft.entries(from, through + 1, replayBytesMax);
       if (entries === undefined || entries.length === 0)
-        throw new QuorateError('damaged', `The model stands at ${from - 1}, and the log does not reach back to that.`);
+        throw new QuorateError('damaged', `The model is at ${from - 1}, and the log does not reach back to that.`);
       if (!this.#applyInOrder(entries, (part) => this.#applyEntries(part))) break;
     }
     this.#options.answerReads();

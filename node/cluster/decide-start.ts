@@ -280,7 +280,7 @@ export const startRules: readonly StartRule[] = [
     when: { raft: ['contacted'], model: ['none'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'The controller {node} has begun to join a cluster, but its settings ask for a new beginning.',
+      found: 'The controller {node} has begun to join a cluster, but its settings ask for a new cluster.',
       remedy: reset,
     },
   },
@@ -347,7 +347,7 @@ export const startRules: readonly StartRule[] = [
       found:
         'The data directory {directory} holds the model of a member, but its log and its votes are missing. It cannot be a safe voter.',
       remedy:
-        'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again under a new id; where it was the only voter, go on with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
+        'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again under a new id; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
     },
   },
   { name: 'joining', when: { raft: ['joining'], model: ['none'] }, outcome: 'start-member' },
@@ -555,5 +555,5 @@ function detailsOf({ raft, model }: DirectoryFacts): string {
   if (model.meta === null) return owner;
   const { position, clusterId } = model.meta;
   const log = `the log of ${owner} holds entries after ${point.index} up to ${raft.lastIndex} on ${point.timeline === null ? 'no timeline' : `timeline epoch ${point.timeline.epoch}`}`;
-  return `${log}; the model stands at index ${position.index} on timeline epoch ${position.timeline.epoch} of cluster ${clusterId}`;
+  return `${log}; the model is at index ${position.index} on timeline epoch ${position.timeline.epoch} of cluster ${clusterId}`;
 }

@@ -108,7 +108,10 @@ test('lists: commas, repeated flags, YAML lists', (t) => {
 test('times need a unit', (t) => {
   t.is(resolve({ flags: { timeout: '500ms' } }).timeoutMs, 500);
   t.is(resolve({ flags: { timeout: '1.5s' } }).timeoutMs, 1500);
-  t.is(refusal({ flags: { timeout: '5' } }).message, '--timeout: "5" must be a time with its unit, as 500ms, 5s or 2m');
+  t.is(
+    refusal({ flags: { timeout: '5' } }).message,
+    '--timeout: "5" must be a time with its unit, such as 500ms, 5s or 2m',
+  );
   t.is(refusal({ flags: { timeout: '2m' } }).message, '--timeout: "2m" must be from 1ms to 1m');
 });
 

@@ -85,7 +85,7 @@ test.serial('with --json an error is one object on stderr', async (t) => {
   t.deepEqual([code, stdout], [2, '']);
   t.deepEqual(Object.keys(JSON.parse(stderr)), ['error']);
   t.like(JSON.parse(stderr), {
-    error: { code: 'invalid-config', message: '--timeout: "5" must be a time with its unit, as 500ms, 5s or 2m' },
+    error: { code: 'invalid-config', message: '--timeout: "5" must be a time with its unit, such as 500ms, 5s or 2m' },
   });
 });
 

@@ -246,7 +246,7 @@ test('a model copied from elsewhere over the one that belongs to the log is refu
     'ambiguous-state',
     /standalone/,
   );
-  refused(t, await put(() => ({ nonsense: true })), 'damaged', /does not have its form/);
+  refused(t, await put(() => ({ nonsense: true })), 'damaged', /stored position of the model is not valid/);
 });
 
 test('what a remedy names can be pasted, whatever the directory is called', async (t) => {

@@ -229,7 +229,7 @@ test.serial('without nats-server it says how to get one', async (t) => {
   t.is(missing.code, 1);
   t.is(
     missing.stderr,
-    'error: NATS_SERVER names /nowhere/nats-server, which is no program (program-missing)\n  Correct it, or unset it.\n',
+    'error: NATS_SERVER names /nowhere/nats-server, which is not a program (program-missing)\n  Correct it, or unset it.\n',
   );
 });
 

@@ -161,7 +161,7 @@ test.serial(
       '--bootstrap',
     ]);
     t.is(refused.code, 1);
-    t.regex(refused.stderr, /is there already: n1/);
+    t.regex(refused.stderr, /already exists: n1/);
     t.regex(refused.stderr, /quorate members join n9/);
     await cluster.end();
   },
@@ -187,7 +187,7 @@ test.serial(
     await alone.stop();
     const refused = await runQuorate(argumentsFor(here.url));
     t.is(refused.code, 1);
-    t.regex(refused.stderr, /is there already: n1, n2 .*\(cluster-exists\)/);
+    t.regex(refused.stderr, /already exists: n1, n2 .*\(cluster-exists\)/);
     t.regex(refused.stderr, /quorate reset --data-dir .*quorate members join n9/);
 
     // Where two networks become one while both clusters run, nobody is asked.

@@ -112,7 +112,7 @@ test.serial('it begins beside no other, and starts as what it is whatever the co
   for (const setting of ['--standalone', '--bootstrap']) {
     const other = await runQuorate(nodeArguments('n2', temporaryDirectory('other'), setting));
     t.is(other.code, 1);
-    t.regex(other.stderr, /cluster-exists|is there already/);
+    t.regex(other.stderr, /cluster-exists|already exists/);
     t.regex(other.stderr, new RegExp(`without ${setting}`));
   }
   const { dataDirectory } = cluster.node('n1');

@@ -100,7 +100,7 @@ test('the routers of a policy: roles are taken over where they mean the same, el
   t.deepEqual(taken(read(open), 'pumps dial metrics')?.spec['routerRoles'], ['#all']);
   const closed = read({ ...openZitiFile, serviceEdgeRouterPolicies: null });
   t.deepEqual(taken(closed, 'pumps dial metrics')?.spec['routerRoles'], []);
-  t.regex(why(closed.changed, 'pumps dial metrics'), /selects no router, and so opens nothing/);
+  t.regex(why(closed.changed, 'pumps dial metrics'), /selects no router, and so allows nothing/);
 });
 
 test('what is taken satisfies the rules of the model, in the order of the plan, and coming again changes nothing', (t) => {

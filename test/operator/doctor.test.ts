@@ -77,7 +77,7 @@ test('a member that was killed is well, and would start as one', async (t) => {
   t.like(told.start, { outcome: 'start-member', rule: 'member' });
   t.regex(told.sentenceOf('raft.db'), /entries \d+ to \d+, without a gap/);
   t.regex(told.sentenceOf('model.db'), /30 identities/);
-  t.regex(told.sentenceOf('positions'), /^The model stands at r\d+@1/);
+  t.regex(told.sentenceOf('positions'), /^The model is at r\d+@1/);
   t.regex(told.sentenceOf('snapshots'), /snapshots? in it, whole/);
 });
 
@@ -108,7 +108,7 @@ test('a committed entry whose data or term changed is named', async (t) => {
   const told = await examine(damaged(killed, 'raft.db', `${spoil} = (SELECT min(idx) FROM entries)`));
   t.is(told.code, 1);
   t.deepEqual(told.named('fail'), ['raft.db']);
-  t.regex(told.sentenceOf('raft.db'), /checksum does not fit.*: \d+\./);
+  t.regex(told.sentenceOf('raft.db'), /do not match their checksum: \d+\./);
   t.regex(told.findings.find((each) => each.outcome === 'fail')?.remedy ?? '', /quorate members remove n1/);
 });
 
@@ -139,7 +139,7 @@ test('damaged entries that nobody knows to be committed heal: they are told from
   const after = await examine(spoilt);
   t.is(after.code, 0);
   t.deepEqual(after.named('warn'), ['debt']);
-  t.regex(after.sentenceOf('debt'), /older than what its member has promised, or a copy/);
+  t.regex(after.sentenceOf('debt'), /is a copy, or lacks entries/);
 });
 
 test('where nobody else holds the model it says how to go on with what is whole, and those commands do', async (t) => {
@@ -285,10 +285,10 @@ test('a snapshot that was on its way in', async (t) => {
   writeFileSync(join(directory, 'staging', 'incoming.json'), 'what it is to become: no part of it');
   const told = await examine(directory);
   t.is(told.code, 0);
-  t.regex(told.sentenceOf('staging'), /21 bytes of it are there/);
+  t.regex(told.sentenceOf('staging'), /21 bytes so far/);
   mkdirSync(join(directory, 'restore'), { recursive: true });
   writeFileSync(join(directory, 'restore', 'incoming.db'), 'the first bytes of it');
-  t.regex((await examine(directory)).sentenceOf('restore'), /to be restored lies there \(21 bytes\)/);
+  t.regex((await examine(directory)).sentenceOf('restore'), /staged for a restore \(21 bytes\)/);
 });
 
 test('it refuses while a process has the directory, and where there is none', async (t) => {

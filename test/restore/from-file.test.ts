@@ -36,7 +36,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   };
 
   // The cluster that is to have burned down is there.
-  await refused(begin(file), 1, /the cluster burned is there already: n1 .*\(cluster-exists\)/);
+  await refused(begin(file), 1, /the cluster burned already exists: n1 .*\(cluster-exists\)/);
   const used = running.node('n1').dataDirectory;
   const intoUsed = () => restore('--from', file, '--id', 'n1', '--data-dir', used);
   await refused(intoUsed(), 1, /\(data-dir-locked\)/);
@@ -78,7 +78,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   await api.request('model.list', { kind: 'service' }, { timeoutMs: slowMs });
   const beside = await runQuorate(start.split(' '), { timeoutMs: slowMs });
   t.is(beside.code, 1);
-  t.regex(beside.stderr, /the cluster burned is there already: ctrl9 .*\(cluster-exists\)/);
+  t.regex(beside.stderr, /the cluster burned already exists: ctrl9 .*\(cluster-exists\)/);
   await other.kill();
   const first = await startQuorate(start.split(' '), { name: 'ctrl1' });
   await startQuorate([...reached, '--id', 'ctrl2', '--data-dir', temporaryDirectory('ctrl2')]);

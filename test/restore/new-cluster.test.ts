@@ -150,8 +150,8 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
   const directory = temporaryDirectory('n1');
   for (const [wrong, because] of [
     [path.join(folder, 'nowhere'), /there is no such file/],
-    [empty, /no snapshot of a controller|not a whole, undamaged snapshot/],
-    [stray, /no snapshot of a controller/],
+    [empty, /not a snapshot of a controller|not a whole, undamaged snapshot/],
+    [stray, /not a snapshot of a controller/],
     [nothing, /holds no entities at all/],
   ] as const) {
     const refused = await start('n1', directory, '--restore-from', wrong);

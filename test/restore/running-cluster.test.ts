@@ -79,8 +79,8 @@ test.serial('quorate restore: from a file in hand and from a controller; what it
   writeFileSync(damaged, readFileSync(file, 'latin1').replaceAll('kept1', 'kept9'), 'latin1');
   for (const [wrong, because] of [
     [empty, /is empty/],
-    [stray, /no snapshot of a controller/],
-    [damaged, /do not fit their checksum|structure is damaged/],
+    [stray, /not a snapshot of a controller/],
+    [damaged, /do not match their checksum|structure is damaged/],
     [path.join(empty, 'nowhere'), /there is no file/],
   ] as const) {
     const refused = await run(wrong, '--yes', '--i-understand', cluster.name);

@@ -226,7 +226,7 @@ test('damage that SQLite cannot see is found: a gap, a short log, a rotten entry
   t.regex(await damageAfter('DELETE FROM entries WHERE idx = 7'), /gaps.*missing: 7\./);
   t.regex(await damageAfter('DELETE FROM entries WHERE idx < 7'), /gaps/);
   t.regex(await damageAfter("UPDATE entries SET data = x'00' WHERE idx = 9"), /checksum.* 9\./);
-  t.regex(await damageAfter("DELETE FROM state WHERE key = 'identity'"), /whose log/);
+  t.regex(await damageAfter("DELETE FROM state WHERE key = 'identity'"), /id of its controller is missing/);
   t.regex(
     await damageAfter("UPDATE state SET value = replace(value, 'n1', 'n2') WHERE key = 'identity'"),
     /identity.*checksum/,

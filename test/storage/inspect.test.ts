@@ -50,7 +50,7 @@ test('contents, manifest and structure are each guarded', async (t) => {
     [/contents/, (path) => sql(path, 'UPDATE meta SET body = replace(body, \'"index":41\', \'"index":40\')')],
     [/manifest is damaged/, (path) => sql(path, "UPDATE manifest SET body = replace(body, '1.2.3', '1.2.4')")],
     [/no manifest/, (path) => sql(path, 'DROP TABLE manifest')],
-    [/no snapshot of a controller/, (path) => sql(path, 'PRAGMA application_id = 1')],
+    [/not a snapshot of a controller/, (path) => sql(path, 'PRAGMA application_id = 1')],
     [/./, (path) => writeFileSync(path, readFileSync(path).subarray(0, 5_000))],
     [/./, (path) => writeFileSync(path, '')],
     [/./, (path) => writeFileSync(path, 'some text')],
@@ -61,7 +61,7 @@ test('contents, manifest and structure are each guarded', async (t) => {
     t.throws(() => inspectSnapshot(path), { code: 'snapshot-invalid', message });
   }
   t.throws(() => inspectSnapshot('/no/such/file'), { code: 'snapshot-invalid', message: /no such file/ });
-  t.throws(() => inspectSnapshot('/'), { code: 'snapshot-invalid', message: /it is no file/ });
+  t.throws(() => inspectSnapshot('/'), { code: 'snapshot-invalid', message: /it is not a file/ });
   t.throws(() => inspectSnapshot(sql(copyOf(file), 'PRAGMA user_version = 99')), { code: 'newer-schema' });
   t.throws(() => inspectSnapshot(sql(copyOf(file), 'PRAGMA user_version = 0')), { code: 'snapshot-invalid' });
 });

@@ -113,7 +113,7 @@ export const contextAddCommand = defineCommand({
     const path = contextsPath(env);
     const contexts = readContexts(path);
     if (contexts.byName[values.name] !== undefined && !values.replace)
-      throw usageError(`there is a context ${values.name} already`, 'Give --replace to put this one in its place.');
+      throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
     const context = { ...contextFrom(values), ...markFrom(values) };
     const current = contexts.current ?? values.name;
     writeContexts(path, { current, byName: { ...contexts.byName, [values.name]: context } });

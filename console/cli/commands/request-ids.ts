@@ -42,7 +42,7 @@ function explained(
   const again = `Or repeat the command with \`--request-id ${given}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
-      remedy: `See whether it was: \`${show}\`. ${again}`,
+      remedy: `Check the result: \`${show}\`. ${again}`,
       details: failure.details,
       cause: error,
     }),

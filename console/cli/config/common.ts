@@ -308,7 +308,7 @@ function tlsSetting(part: 'ca' | 'cert' | 'key', describe: string): Setting<stri
 function natsUrl(): typeof anyText {
   return anyText
     .refine((given) => natsSchemes.has(parseUrl(given)?.protocol ?? '') && parseUrl(given)?.hostname !== '', {
-      error: 'is not an address of a NATS server, as nats://host:4222',
+      error: 'is not an address of a NATS server, such as nats://host:4222',
     })
     .refine((given) => (parseUrl(given)?.username ?? '') === '', {
       error: 'holds credentials: give them with --user and --password-file instead',

@@ -105,8 +105,7 @@ export function chooseContext(
   if (context !== undefined) return { name, context };
   const names = Object.keys(contexts.byName);
   throw new QuorateError('invalid-config', `there is no context "${name}" in ${path}`, {
-    remedy:
-      didYouMean(name, names) ?? '`quorate context list` shows those that are there, `quorate context add` adds one.',
+    remedy: didYouMean(name, names) ?? '`quorate context list` lists the contexts, `quorate context add` adds one.',
   });
 }
 
@@ -126,7 +125,7 @@ export function withContext(file: ConfigFile | null, name: string, context: Cont
   };
 }
 
-const contextsRemedy = 'Correct it, or move it away and add the contexts anew.';
+const contextsRemedy = 'Correct it, or move it away and add the contexts again.';
 
 function unreadable(path: string, reason: string, cause?: unknown): QuorateError {
   return new QuorateError('invalid-config', `the file of contexts ${path} cannot be read: ${reason}`, {

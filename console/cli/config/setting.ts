@@ -86,7 +86,7 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
     if (ms >= minMs && ms <= maxMs) return ms;
     const message =
       match === null
-        ? 'must be a time with its unit, as 500ms, 5s or 2m'
+        ? 'must be a time with its unit, such as 500ms, 5s or 2m'
         : `must be from ${formatDuration(minMs)} to ${formatDuration(maxMs)}`;
     context.addIssue({ code: 'custom', message });
     return z.NEVER;
@@ -104,7 +104,7 @@ export function pastTime(now: () => number = Date.now): z.ZodType<number> {
       ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'))
       : Number.NaN;
     if (!Number.isNaN(at)) return at;
-    context.addIssue({ code: 'custom', message: 'must be a time, as 2h (two hours ago) or 2026-12-20T09:30' });
+    context.addIssue({ code: 'custom', message: 'must be a time, such as 2h (two hours ago) or 2026-12-20T09:30' });
     return z.NEVER;
   });
 }
@@ -138,7 +138,7 @@ export const httpAddress = z.unknown().transform((raw, context): HttpAddress => 
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9.-]+)):(\d{1,5})$/.exec(String(raw).trim());
   const port = Number(match?.[3]);
   if (match !== null && port <= 65_535) return { type: 'address', host: match[1] ?? match[2] ?? '', port };
-  context.addIssue({ code: 'custom', message: 'must be HOST:PORT, as 127.0.0.1:4280, or off' });
+  context.addIssue({ code: 'custom', message: 'must be HOST:PORT, such as 127.0.0.1:4280, or off' });
   return z.NEVER;
 });
 

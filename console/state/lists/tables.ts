@@ -59,7 +59,7 @@ const routers: Table<RouterView> = {
   columns: routerColumns,
   follows: false,
   empty: (state) =>
-    state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has been heard of.',
+    state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has connected yet.',
 };
 
 const events: Table<EventRow> = {

@@ -248,7 +248,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
         const found = (await catalogue()).find((each) => each.name === name);
         if (found === undefined)
           throw new QuorateError('not-found', `there is no snapshot ${name} here`, {
-            remedy: 'List what there is: `quorate snapshot list`.',
+            remedy: 'List the snapshots: `quorate snapshot list`.',
           });
         const { sha256, sizeBytes, manifest } = await storage.verifySnapshot(found.path);
         return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };

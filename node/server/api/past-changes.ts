@@ -145,8 +145,8 @@ async function idOf(journal: Journal, kind: string, ref: string): Promise<string
   const last = await firstOf(matching(changesBack(journal, { entityText: text }), isMeant));
   if (last !== undefined) return last.entity.id;
   const { position, journalStart } = metaOf(journal);
-  throw new QuorateError('not-found', `there is no ${kind} ${ref}, and none was there lately`, {
-    remedy: `Changes up to ${formatPosition({ ...position, index: journalStart })} are not kept. List what there is: \`quorate model list ${kind}\`.`,
+  throw new QuorateError('not-found', `there is no ${kind} ${ref}, and none in the history`, {
+    remedy: `Changes up to ${formatPosition({ ...position, index: journalStart })} are not kept. List the entities: \`quorate model list ${kind}\`.`,
   });
 }
 

@@ -72,7 +72,7 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
       obstacles.push({ kind, id, error: error().toWire(), ...shown });
     };
     if (net.before === undefined) {
-      hinder(() => notKept(store, `what the ${kind} ${net.last.entity.name} was before`));
+      hinder(() => notKept(store, `the previous version of the ${kind} ${net.last.entity.name}`));
       continue;
     }
     const command = inverseOf(net, now, own);
@@ -155,7 +155,7 @@ function rowNamed(store: Store, change: string): ChangeRow {
   const { index, indexType, epoch } = named;
   if (indexType !== position.indexType || epoch !== position.timeline.epoch)
     throw new QuorateError('not-found', `${change} belongs to another history of the model`, {
-      remedy: `A restore, a recovery or a migration has begun the present one at ${formatPosition({ ...position, index: journalStart })}. What was there before it is in the backups: \`quorate snapshot list\`.`,
+      remedy: `A restore, a recovery or a migration has begun the present one at ${formatPosition({ ...position, index: journalStart })}. The earlier model is in the backups: \`quorate snapshot list\`.`,
     });
   if (index <= journalStart) throw notKept(store, `the change ${change}`);
   const [row] = store.changesBefore({ before: index + 1, after: index - 1, limit: 1 });

@@ -239,7 +239,7 @@ export class LeaderDuties {
     if (now - (this.#calledBackAt.get(node) ?? Number.NEGATIVE_INFINITY) < callBackEveryMs) return;
     this.#calledBackAt.set(node, now);
     callBack(node).then(
-      () => log.warn('past-lost', 'a member came back without its data, and is filled up', { node }),
+      () => log.warn('past-lost', 'a member came back without its data, and receives it again', { node }),
       () =>
         alarms.raise(`lost-log.${node}`, {
           code: 'lost-log',

@@ -62,7 +62,7 @@ export const logCodes = {
   'nats-lost': {
     level: 'warn',
     meaning: 'A connection to NATS was lost; the controller keeps reconnecting.',
-    remedy: 'If this lasts, check the NATS server and the network.',
+    remedy: 'If this continues, check the NATS server and the network.',
     repeats: true,
   },
   'nats-error': {
@@ -199,7 +199,7 @@ export const logCodes = {
     level: 'error',
     meaning: 'The controller leads, but no majority acknowledges its entries: writes wait.',
     remedy:
-      'The controller reconnects and hands leadership over by itself. If this lasts, check the disks of the members and their connections to NATS.',
+      'The controller reconnects and hands leadership over by itself. If this continues, check the disks of the members and their connections to NATS.',
   },
   'log-damaged': {
     level: 'warn',

@@ -94,7 +94,7 @@ export class RestoreFiles {
     // A name has no slash, so only a link could lead out of the folder.
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true)
       throw new QuorateError('not-found', `there is no file ${name} in the folder for backups`, {
-        remedy: 'See what is there: `quorate snapshot list`.',
+        remedy: 'List the snapshots: `quorate snapshot list`.',
       });
     const file = await this.#options.storage.inspectSnapshot(path);
     const held = this.#begin(file);

@@ -67,7 +67,7 @@ export class SharedChanges {
 function checkReachable(after: Position, position: Position): void {
   switch (relateTimelines(after.timeline, position.timeline)) {
     case 'older':
-      throw new QuorateError('behind', 'this controller stands in an older history');
+      throw new QuorateError('behind', 'this controller is on an older timeline');
     case 'conflict':
       throw new QuorateError(
         'timeline-conflict',

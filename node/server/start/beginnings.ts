@@ -175,7 +175,7 @@ export async function listenForOthers(
   if (first === undefined) return;
   throw new QuorateError(
     'cluster-exists',
-    `the cluster ${config.cluster} is there already: ${there.map((status) => status.node).join(', ')} (cluster id ${first.clusterId})`,
+    `the cluster ${config.cluster} already exists: ${there.map((status) => status.node).join(', ')} (cluster id ${first.clusterId})`,
     { remedy, details: { isMember: there.some(({ members }) => members.some(({ id }) => id === config.nodeId)) } },
   );
 }

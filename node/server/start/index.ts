@@ -87,7 +87,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
   if (missing.length > 0) {
     if (config.insecure !== true)
       throw new QuorateError('insecure', `${config.nodeId} would use NATS ${lackSentence(missing)}`);
-    log.warn('insecure', 'others may read and speak on the connection to NATS', {
+    log.warn('insecure', 'others can read and send messages on the connection to NATS', {
       because: `NATS is used ${lackSentence(missing)}`,
     });
   }
@@ -104,7 +104,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
     });
     if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
     for (const setting of outcome.ignored)
-      log.warn('setting-ignored', 'a setting has no effect on what is there already', { setting });
+      log.warn('setting-ignored', 'a setting has no effect, because the data directory is not blank', { setting });
     const how = beginningOf(outcome.outcome);
     // Open the HTTP server before storage and connections, so that it can report what a waiting controller waits for.
     const observer = await Observer.open({ config, version: softwareVersion, clock: systemClock, log });

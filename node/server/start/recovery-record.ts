@@ -34,7 +34,7 @@ export function recoveryRecord(sources: RecoveryRecordSources): Operation {
     before: { voters: heard + view.missing.length, healthyVoters: heard },
     details: {
       'back-up': `in ${begun.backup}`,
-      'apply-log': kept === 0 ? '' : `${kept} entries that nobody knew to be committed were kept`,
+      'apply-log': kept === 0 ? '' : `${kept} entries were kept that may not have been committed`,
       'begin-timeline': `at ${formatPosition(begun.position)}`,
     },
     startedAt,
@@ -52,21 +52,23 @@ function findingsOf({ nodeId, view, leaveBehind, promised }: RecoveryRecordSourc
     promised === null
       ? warn(
           'quorum-is-lost',
-          'Nobody was asked: it was done on the directory.',
-          'See that no controller of before leads.',
+          'No other controller was asked: the recovery ran on the data directory.',
+          'Check that no former member is leading.',
         )
       : ok('quorum-is-lost', `No leader was heard, and ${heard} of ${voters} voters.`),
     ok('is-a-voter', `${nodeId} votes; its log ended at ${self.lastIndex} in term ${self.lastTerm}.`),
     left.length === 0
-      ? ok('holds-the-newest', 'Nobody who was heard holds more.')
+      ? ok('holds-the-newest', 'No reachable controller has a newer log.')
       : warn(
           'holds-the-newest',
           `${left.join(', ')} held more, and was left behind as asked.`,
-          'See what of it is missed.',
+          'Check which of its changes are missing.',
         ),
     ok(
       'others-promise',
-      promised === null || promised.length === 0 ? 'Nobody else was heard.' : `Promised by ${promised.join(', ')}.`,
+      promised === null || promised.length === 0
+        ? 'No other controller was reachable.'
+        : `Promised by ${promised.join(', ')}.`,
     ),
     keptFinding(keptByRecovery(view, self)),
   ];
@@ -74,13 +76,11 @@ function findingsOf({ nodeId, view, leaveBehind, promised }: RecoveryRecordSourc
 
 function keptFinding({ everything, elsewhere, damaged }: KeptByRecovery): Finding {
   const check = 'acknowledged-kept';
-  if (everything) return ok(check, 'Whatever was acknowledged lay on a voter that was heard.');
+  if (everything) return ok(check, 'Every acknowledged write was on a reachable voter.');
   const sentences = [
-    ...(elsewhere.length > 0 ? [`What was acknowledged and lay only on ${elsewhere.join(', ')} is lost.`] : []),
+    ...(elsewhere.length > 0 ? [`Any acknowledged write that was only on ${elsewhere.join(', ')} is lost.`] : []),
     ...(damaged.length > 0
-      ? [
-          `The log of ${damaged.join(', ')} was gone or not whole: what was acknowledged may have been in what it lacked.`,
-        ]
+      ? [`The log of ${damaged.join(', ')} was missing or incomplete: acknowledged writes may be lost.`]
       : []),
   ];
   return warn(check, sentences.join(' '), 'Ask those who wrote.');

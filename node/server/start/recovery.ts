@@ -103,7 +103,7 @@ export class Recovery {
       events.cluster('cluster.recovered', {
         position: meta.position,
         peers: removed.map((id) => ({ id })),
-        message: `${nodeId} has gone on alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} can not come back under their ids`,
+        message: `${nodeId} continues alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} cannot come back under their ids`,
       });
       return { position: meta.position, lastIndex, uncommittedKept, removed, backup };
     } finally {
@@ -115,7 +115,7 @@ export class Recovery {
     const { clock, nodeId } = this.#options;
     const held = this.#claim;
     if (held !== undefined && held.by !== by && clock.monotonicMs() < held.untilMs)
-      throw new QuorateError('recovery-running', `${nodeId} has promised ${held.by} that it goes on alone`);
+      throw new QuorateError('recovery-running', `${nodeId} has already agreed to the recovery of ${held.by}`);
     if (held?.by === nodeId && by === nodeId) throw new QuorateError('recovery-running');
     this.#claim = { by, untilMs: clock.monotonicMs() + claimMs };
   }
@@ -134,7 +134,8 @@ export class Recovery {
     const view = viewOfRecovery(heard, own.clusterId ?? '');
     const self = view.survivors.find(({ node }) => node === nodeId);
     if (own.state === 'removed' && (self === undefined || !fromRemoved)) throw new QuorateError('removed');
-    if (self === undefined) throw new QuorateError('not-a-member', `${nodeId} is ${own.state}: it holds no newest log`);
+    if (self === undefined)
+      throw new QuorateError('not-a-member', `${nodeId} is ${own.state}: it has no log to recover`);
     if (view.obstacle !== null) throw new QuorateError(view.obstacle.code, view.obstacle.message);
     const better = view.survivors.filter((each) => isMoreUpToDate(each, self) && !leaveBehind.includes(each.node));
     const [best] = better;
@@ -170,7 +171,7 @@ export class Recovery {
   ): ReturnType<DirectoryStorage['recover']> {
     const { timeline, leftBehind } = request;
     const { nodeId, cluster, storage, log, clock, pause, resume, fatal } = this.#options;
-    log.warn('recovery-begun', 'the quorum is lost for good: going on alone', { epoch: timeline.epoch, leftBehind });
+    log.warn('recovery-begun', 'the quorum is lost for good: continuing alone', { epoch: timeline.epoch, leftBehind });
     let committed = false;
     pause();
     try {

@@ -51,7 +51,7 @@ export function readForRestore(path: string): SnapshotFile {
 export async function checkOfflineRestore(request: OfflineRestore, client: ApiClient): Promise<void> {
   refuseUnlessBlank(inspectDirectory(request.directory), request);
   const config = { cluster: request.cluster, nodeId: request.nodeId };
-  const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${request.nodeId}\`. To put the model of the file in the place of the present one: \`quorate restore ${shellWord(request.file.path)} --cluster ${request.cluster}\`.`;
+  const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${request.nodeId}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} --cluster ${request.cluster}\`.`;
   await listenForOthers({ config, client }, remedy);
 }
 

@@ -86,7 +86,7 @@ export class Damage {
     const code = this.#owes;
     if (before !== undefined && before !== code) alarms.clear(before);
     if (code === undefined) {
-      if (before !== undefined) log.info('the log holds again what was lost');
+      if (before !== undefined) log.info('the lost log entries were received again');
       return;
     }
     const { message, remedy } = describeDebt(nodeId, code, core.waitsFor());

@@ -40,7 +40,7 @@ export class PayloadWatch {
     if (bytes >= maxPayloadNeededBytes) return alarms.clear(code);
     const message = `NATS accepts messages of up to ${bytes} bytes, but ${maxPayloadNeededBytes} are needed: larger messages are not sent`;
     const remedy = `Set max_payload of the NATS servers to at least ${maxPayloadNeededBytes} (the default is 1 MiB), and reload them (\`nats-server --signal reload\`). Controllers notice within seconds.`;
-    log.warn(code, 'NATS carries too little in one message', { bytes, neededBytes: maxPayloadNeededBytes });
+    log.warn(code, 'max_payload of the NATS server is too small', { bytes, neededBytes: maxPayloadNeededBytes });
     alarms.raise(code, { code, severity: 'error', message, remedy });
     this.#askLater();
   }

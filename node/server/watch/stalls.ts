@@ -11,7 +11,7 @@ export function tellOfStall(stalled: boolean, to: { nodeId: string; alarms: Alar
     return alarms.clear(code);
   }
   const message = `${nodeId} leads, but no majority acknowledges its entries: writes wait`;
-  const remedy = `${nodeId} reconnects and hands leadership over by itself. If this lasts, check the disks, and the NATS server of ${nodeId}.`;
+  const remedy = `${nodeId} reconnects and hands leadership over by itself. If this continues, check the disks, and the NATS server of ${nodeId}.`;
   log.error(code, 'writes wait, and nothing is committed', { found: message, remedy });
   alarms.raise(code, { code, severity: 'error', message, remedy });
 }

@@ -112,7 +112,7 @@ export class TimelineWatch {
     this.#conflictHeardAtMs.delete(node);
     this.#conflictHeardAtMs.set(node, clock.monotonicMs());
     if (this.#conflictHeardAtMs.size > rememberedMax) this.#agrees(this.#conflictHeardAtMs.keys().next().value ?? '');
-    const message = `${node} stands on the timeline ${theirs.id}, this controller on ${mine.id}, both of epoch ${mine.epoch}: two histories of one cluster`;
+    const message = `${node} is on the timeline ${theirs.id}, this controller on ${mine.id}, both of epoch ${mine.epoch}: two histories of one cluster`;
     alarms.raise(`timeline-conflict.${node}`, {
       code: 'timeline-conflict',
       severity: 'error',

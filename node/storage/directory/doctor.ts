@@ -98,8 +98,8 @@ function replaceRemedy(
   if (!isAlone)
     return `Remove it from a member with \`quorate members remove ${node ?? 'ID'}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again under a new id.`;
   if (isModelWhole && membership !== 'standalone')
-    return `Nobody else holds it, and the model is whole: \`quorate recover --data-dir ${shellWord(directory)}\` begins a new log behind it. Where it refuses, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} --id ${node ?? 'ID'} --owner-cluster ${cluster ?? 'CLUSTER'}\`.`;
-  return `Nobody else holds it. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (what is there is moved aside), and begin on the newest whole snapshot: \`quorate restore --from FILE --id ${node ?? 'ID'} --data-dir ${shellWord(directory)}\`.`;
+    return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} --id ${node ?? 'ID'} --owner-cluster ${cluster ?? 'CLUSTER'}\`.`;
+  return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE --id ${node ?? 'ID'} --data-dir ${shellWord(directory)}\`.`;
 }
 
 // ------------------------------------------------------------------------------------------------------------- databases
@@ -127,13 +127,13 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
   const entries =
     last === point.index
       ? `no entries after ${point.index}`
-      : `entries ${point.index + 1} to ${last}, without a gap, each as its checksum says`;
+      : `entries ${point.index + 1} to ${last}, without a gap, with correct checksums`;
   return [
-    ok('raft.db', `raft.db is whole (${sizeOf(path)} bytes): ${entries}.`),
+    ok('raft.db', `raft.db is undamaged (${sizeOf(path)} bytes): ${entries}.`),
     ...examineTail(raft),
     ok(
       'promises',
-      `It stands in term ${hardState.term}, has voted for ${hardState.vote === '' ? 'nobody' : hardState.vote}, knows entries up to ${hardState.commit} to be committed.`,
+      `The member is in term ${hardState.term}, has voted for ${hardState.vote === '' ? 'nobody' : hardState.vote}, knows entries up to ${hardState.commit} to be committed.`,
     ),
     ...olderSchema('raft.db', raft.schema, raft.schemaVersion),
   ];
@@ -143,13 +143,13 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
 function examineTail({ droppable, debt, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
   const [first] = droppable;
   const healing =
-    'Start it while the other voters run: there is nothing else to do. Should it happen again, examine the disk, and replace the controller: `quorate members replace ID NEW`.';
+    'Start it while the other voters run: there is nothing else to do. If this happens again, examine the disk, and replace the controller: `quorate members replace ID NEW`.';
   const findings: Finding[] = [];
   if (first !== undefined)
     findings.push(
       warn(
         'log-tail',
-        `Entries above what is known to be committed (${hardState.commit}) do not fit their checksums: ${droppable.join(', ')}. The next start drops ${first} to ${lastIndex} and asks the others for them again; until it holds them, it gives no vote.`,
+        `Entries after the commit index (${hardState.commit}) do not match their checksums: ${droppable.join(', ')}. The next start drops ${first} to ${lastIndex} and asks the others for them again; the member does not vote until it has them.`,
         healing,
       ),
     );
@@ -158,8 +158,8 @@ function examineTail({ droppable, debt, hardState, lastIndex }: DirectoryFacts['
       warn(
         'debt',
         debt.index === unknownDebt.index
-          ? 'It is older than what its member has promised, or a copy: the member neither votes nor acknowledges before the others have filled it up.'
-          : `It lost entries that it may have acknowledged, up to ${debt.index} in term ${debt.term}: it gives no vote before it holds them again.`,
+          ? 'The directory is a copy, or lacks entries that its member had acknowledged: the member neither votes nor acknowledges until it has caught up.'
+          : `It lost entries that it may have acknowledged, up to ${debt.index} in term ${debt.term}: it does not vote until it has them again.`,
         healing,
       ),
     );
@@ -177,7 +177,7 @@ function examineModel(facts: DirectoryFacts, contents: DirectoryContents): reado
   if (damage.length > 0) return damage;
   const { sentence, wrong } = readModel(path);
   return [
-    ok('model.db', `model.db is whole (${sizeOf(path)} bytes): ${sentence}.`),
+    ok('model.db', `model.db is undamaged (${sizeOf(path)} bytes): ${sentence}.`),
     ...wrong.map((each) => fail('model-contents', each, replaceRemedy(facts, contents, false))),
     ...olderSchema('model.db', model.schema, model.schemaVersion),
     ...(raft.pendingInstall === null
@@ -195,7 +195,7 @@ function examineModel(facts: DirectoryFacts, contents: DirectoryContents): reado
 function newerSchema(check: string, version: number): Finding {
   return fail(
     check,
-    `${check} has schema version ${version}, which a newer version wrote; what is in it was not looked at.`,
+    `${check} has schema version ${version}, which a newer version wrote; its contents were not checked.`,
     'Examine and start it with that version.',
   );
 }
@@ -215,7 +215,7 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
   const damaged = contents.damage.length > 0;
   if (meta === null || damaged || raft.schema === 'newer' || model.schema === 'newer') return [];
   const { index, timeline } = meta.position;
-  const stands = `The model stands at ${formatPosition(meta.position)}, on timeline ${timeline.id} (epoch ${timeline.epoch})`;
+  const stands = `The model is at ${formatPosition(meta.position)}, on timeline ${timeline.id} (epoch ${timeline.epoch})`;
   const remedy = replaceRemedy(facts, contents);
   const point = raft.compactionPoint;
   switch (fitOf(facts)) {
@@ -230,15 +230,19 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
     }
     case 'model-behind-log':
       return [
-        fail('positions', `${stands}, and the log begins only after ${point.index}: what is between is lost.`, remedy),
+        fail(
+          'positions',
+          `${stands}, and the log begins only after ${point.index}: the entries between are lost.`,
+          remedy,
+        ),
       ];
     case 'model-ahead-of-log':
       return [
-        fail('positions', `${stands}, and the log ends at ${raft.lastIndex}: what it had promised is lost.`, remedy),
+        fail('positions', `${stands}, and the log ends at ${raft.lastIndex}: acknowledged entries are lost.`, remedy),
       ];
     case 'other-timeline':
       return [
-        fail('positions', `${stands}; the log goes on from another timeline (epoch ${point.timeline?.epoch}).`, remedy),
+        fail('positions', `${stands}; the log continues another timeline (epoch ${point.timeline?.epoch}).`, remedy),
       ];
     case 'other-cluster':
       return [
@@ -263,16 +267,16 @@ function examineMembership({ directory, raft }: DirectoryFacts): readonly Findin
 function examineStaging({ directory, raft }: DirectoryFacts): readonly Finding[] {
   const bytes = sizeOf(join(directory, stagingFolderName, incomingName));
   if (bytes === 0 || raft.pendingInstall !== null) return [];
-  return [ok('staging', `A snapshot was on its way in (${bytes} bytes of it are there): it goes on where it stopped.`)];
+  return [
+    ok('staging', `A snapshot was being received (${bytes} bytes so far): the transfer resumes at the next start.`),
+  ];
 }
 
 /** Reports the file that a restore, or its dry run, has left here. */
 function examineRestore(directory: string): readonly Finding[] {
   const bytes = sizeOf(join(directory, restoreFolderName, incomingName));
   if (bytes === 0) return [];
-  return [
-    ok('restore', `A file to be restored lies there (${bytes} bytes): the next restore uses it, or throws it away.`),
-  ];
+  return [ok('restore', `A file is staged for a restore (${bytes} bytes): the next restore uses it, or deletes it.`)];
 }
 
 function examineSnapshots(directory: string): readonly Finding[] {
@@ -288,7 +292,7 @@ function examineSnapshots(directory: string): readonly Finding[] {
         const isNewer = error instanceof QuorateError && error.code === 'newer-schema';
         if (isNewer) findings.push(warn('snapshots', sentence, 'Verify it with that version.'));
         else if (folder === transferFolderName)
-          findings.push(warn('snapshots', sentence, 'The next start throws it away: there is nothing to do.'));
+          findings.push(warn('snapshots', sentence, 'The next start deletes it: there is nothing to do.'));
         else
           findings.push(
             fail('snapshots', sentence, 'Do not rely on it; write another one: `quorate snapshot create`.'),
@@ -314,7 +318,7 @@ function examineSpace({ directory }: DirectoryFacts): Finding {
   const free = bavail * bsize;
   const held = sizeOf(join(directory, modelFileName)) + sizeOf(join(directory, raftFileName));
   const wanted = Math.max(freeWarnMinBytes, freeWarnFactor * held);
-  const sentence = `${mebibytes(free)} are free where it lies; ${mebibytes(wanted)} leave room for the log, a snapshot, and one on its way in.`;
+  const sentence = `${mebibytes(free)} are free on its disk; ${mebibytes(wanted)} leave room for the log, a snapshot, and an incoming one.`;
   if (free < freeFailBytes) return fail('free-space', sentence, 'Free space before it is started.');
   return free < wanted ? warn('free-space', sentence, 'Free or add space.') : ok('free-space', sentence);
 }

@@ -137,7 +137,7 @@ function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelF
   };
   if (raft.damage.length === 0 && mayDrop(first, { ...held, self: identity?.nodeId ?? '' }))
     return { ...raft, droppable: damaged };
-  const sentence = `Entries whose checksum does not fit or that are missing: ${damaged.join(', ')}.`;
+  const sentence = `Entries that are missing or do not match their checksum: ${damaged.join(', ')}.`;
   return { ...raft, damage: [...raft.damage, sentence] };
 }
 
@@ -179,7 +179,8 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
   if (hardState.commit > lastIndex) {
     damage.push(`The log ends at ${lastIndex}, but entries up to ${hardState.commit} were committed.`);
   }
-  if (identity === null && range?.first != null) damage.push('The log has entries, but whose log it is was lost.');
+  if (identity === null && range?.first != null)
+    damage.push('The log has entries, but the id of its controller is missing.');
   const damagedMark = row('damaged');
   if (damagedMark !== undefined)
     damage.push(`It was taken out of service when this was found: ${damagedMark.sentence}`);
@@ -227,7 +228,7 @@ function readModelFacts(
     return {
       ...base,
       meta: null,
-      damage: [...base.damage, 'What the model says of its position does not have its form.'],
+      damage: [...base.damage, 'The stored position of the model is not valid.'],
     };
   }
 }

@@ -24,9 +24,9 @@ export function modeBefore(
   change: ModeChange,
 ): { readonly meta: ModelMeta; readonly identity: Identity } {
   if (meta === undefined || identity === null)
-    throw new QuorateError('ambiguous-state', 'A blank controller has no model to count in another way.');
+    throw new QuorateError('ambiguous-state', 'A blank controller has no model to migrate.');
   if (meta.position.indexType === change.indexType)
-    throw new QuorateError('ambiguous-state', `The model is counted by ${change.indexType} indexes already.`);
+    throw new QuorateError('ambiguous-state', `The model uses ${change.indexType} indexes already.`);
   const { voters, votersOutgoing, learners, learnersNext } = meta.configuration;
   const others = [...voters, ...votersOutgoing, ...learners, ...learnersNext].filter((id) => id !== identity.nodeId);
   if (others.length > 0)
@@ -38,7 +38,7 @@ export function metaAfter(before: ModelMeta, change: ModeChange): ModelMeta {
   invariant(change.term >= before.term, () => `the term would fall from ${before.term} to ${change.term}`);
   invariant(
     change.indexType === 'raft' ? change.index >= 1 : change.index >= legacyIndexMaxOf(before),
-    () => `${change.indexType} indexes cannot go on after ${change.index}`,
+    () => `${change.indexType} indexes cannot continue after ${change.index}`,
   );
   const begun = beginTimeline(before, { ...change, clusterId: before.clusterId });
   // Writes stay paused, because the operation goes on and ends the pause itself.

@@ -68,7 +68,7 @@ export async function writeRecoveredModel(
   }
   // Moving the file would leave its write-ahead log behind.
   if (sideFiles.some((suffix) => sizeOf(path + suffix) > 0))
-    throw new QuorateError('storage-full', `The write-ahead log of ${path} could not be folded in.`);
+    throw new QuorateError('storage-full', `The write-ahead log of ${path} could not be checkpointed.`);
   for (const suffix of sideFiles) await fs.rm(path + suffix, { force: true });
   syncFile(path);
   syncFolder(folder);

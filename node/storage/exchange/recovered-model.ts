@@ -89,10 +89,7 @@ export function refuseRecovery(
   if (!isRemoved && !membersOf(meta.configuration).includes(nodeId))
     throw new QuorateError('not-a-member', `The model that ${nodeId} holds does not name it as a member.`);
   if (meta.position.index < raft.compactionPoint().index)
-    throw new QuorateError(
-      'damaged',
-      `The log does not reach back to the model, which stands at ${meta.position.index}.`,
-    );
+    throw new QuorateError('damaged', `The log does not reach back to the model, which is at ${meta.position.index}.`);
 }
 
 export function resultOf(before: ModelMeta, raft: RaftStore): Pick<Recovered, 'lastIndex' | 'uncommittedKept'> {
@@ -141,7 +138,7 @@ async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
     const high = Math.min(applied + batchMax, raft.lastIndex()) + 1;
     const entries = raft.entries(applied + 1, high, batchBytesMax);
     if (entries === undefined || entries.length === 0)
-      throw new QuorateError('damaged', `The log does not reach back to the model, which stands at ${applied}.`);
+      throw new QuorateError('damaged', `The log does not reach back to the model, which is at ${applied}.`);
     const taken = applySome(copy, entries);
     if (taken.length === 0) return seen;
     for (const id of namedIn(taken)) seen.add(id);

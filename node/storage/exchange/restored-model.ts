@@ -38,7 +38,7 @@ export function makeRestoredModel({ source, sha256, target, meta, records }: Res
     copy(source, unfinished);
     // Check the copy, because the file may have changed since it was verified.
     if (sha256OfFile(unfinished) !== sha256)
-      throw new QuorateError('snapshot-invalid', `${source} is not what it was when it was verified.`);
+      throw new QuorateError('snapshot-invalid', `${source} has changed since it was verified.`);
     translate(unfinished, () => rewrite(unfinished, meta, records));
     syncFile(unfinished);
     removeDatabase(target);

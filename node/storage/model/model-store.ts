@@ -49,7 +49,7 @@ function parse<Value>(text: string): Value {
   try {
     return JSON.parse(text) as Value;
   } catch (error) {
-    throw new QuorateError('damaged', 'A row of model.db is damaged: it is no valid JSON.', { cause: error });
+    throw new QuorateError('damaged', 'A row of model.db is damaged: it is not valid JSON.', { cause: error });
   }
 }
 

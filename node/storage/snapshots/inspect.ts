@@ -88,7 +88,7 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
 export function inspectSnapshot(path: string): SnapshotFile {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined) throw invalid(path, 'there is no such file');
-  if (!found.isFile()) throw invalid(path, 'it is no file');
+  if (!found.isFile()) throw invalid(path, 'it is not a file');
   try {
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
@@ -108,7 +108,7 @@ export function inspectSnapshot(path: string): SnapshotFile {
 function verify(database: Connection, path: string): SnapshotManifest {
   const version = schemaVersionOf(database);
   if (version === 0 || applicationIdOf(database) !== modelSchema.applicationId)
-    throw invalid(path, 'it is no snapshot of a controller');
+    throw invalid(path, 'it is not a snapshot of a controller');
   if (version > modelSchema.version) {
     throw new QuorateError(
       'newer-schema',
@@ -118,9 +118,10 @@ function verify(database: Connection, path: string): SnapshotManifest {
   const integrity = database.pragma('integrity_check(1)', { simple: true });
   if (integrity !== 'ok') throw invalid(path, `its structure is damaged (${String(integrity)})`);
   const manifest = readManifest(database, path);
-  if (hashContents(database) !== manifest.contentSha256) throw invalid(path, 'its contents do not fit their checksum');
+  if (hashContents(database) !== manifest.contentSha256)
+    throw invalid(path, 'its contents do not match their checksum');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
-    throw invalid(path, 'it stands elsewhere than its manifest says');
+    throw invalid(path, 'its position does not match its manifest');
   return manifest;
 }
 
@@ -137,7 +138,7 @@ export function readManifest(database: Connection, path: string): SnapshotManife
     );
   }
   const manifest = manifestSchema.safeParse(JSON.parse(row.body));
-  if (!manifest.success) throw invalid(path, 'its manifest does not have its form');
+  if (!manifest.success) throw invalid(path, 'its manifest is not valid');
   return manifest.data;
 }
 

@@ -72,7 +72,7 @@ export class SnapshotShelf {
     if (next.manifest.meta.position.index >= indexMin) return next;
     throw new QuorateError(
       'invalid-request',
-      `The model stands at index ${next.manifest.meta.position.index} and not yet at ${indexMin}.`,
+      `The model is at index ${next.manifest.meta.position.index} and not yet at ${indexMin}.`,
     );
   }
 

@@ -114,10 +114,7 @@ class FileStaging implements Staging {
     try {
       const file = await this.#inspect(this.#path);
       if (file.sha256 !== this.meta.sha256)
-        throw new QuorateError(
-          'snapshot-invalid',
-          'The snapshot that came is not the one that was sent: its checksum differs.',
-        );
+        throw new QuorateError('snapshot-invalid', 'The received snapshot does not match its checksum.');
       const { position, term, configuration } = file.manifest.meta;
       return {
         path: this.#path,

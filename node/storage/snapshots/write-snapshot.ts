@@ -19,7 +19,7 @@ export type SnapshotAuthor = Pick<
 export function writeSnapshot(modelPath: string, path: string, author: SnapshotAuthor): SnapshotFile {
   if (existsSync(path))
     throw new QuorateError('invalid-request', `${path} exists already.`, {
-      remedy: 'Name a file that is not there yet.',
+      remedy: 'Choose another file name.',
     });
   mkdirSync(dirname(path), { recursive: true });
   const unfinished = join(dirname(path), `.${basename(path)}.unfinished`);

@@ -10,7 +10,7 @@ export const votersSensibleMax = 7;
 export const leaderCommittedInTerm: Check = {
   name: 'leader-committed-in-term',
   question: 'Has the leader committed an entry in its term?',
-  remedy: 'Wait a moment. If this lasts, the leader does not reach a quorum: `quorate members`.',
+  remedy: 'Wait a moment. If this continues, the leader does not reach a quorum: `quorate members`.',
   answer: ({ leader }) =>
     leader.committedInTerm
       ? ok(`${leader.id} leads and has committed in term ${leader.term}`)

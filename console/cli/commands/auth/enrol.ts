@@ -42,7 +42,9 @@ export const authEnrolCommand = defineCommand({
       schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
     }),
   },
-  examples: [{ comment: 'A token that is good for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' }],
+  examples: [
+    { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
+  ],
   jsonShape: '{ router, token, expiresAt, reload: { done, sentence } }',
   async run({ out }, given) {
     const store = openStore(given.directory);
@@ -75,7 +77,7 @@ export const authServeCommand = defineCommand({
   path: ['auth', 'serve'],
   summary: 'Accept the enrolments of routers',
   description:
-    'Runs until SIGTERM or Ctrl-C, where the folder of `quorate auth` lies. Takes the public keys that routers hand in with their tokens, writes the configuration of nats-server, has it read anew, and takes expired tokens away. Nothing else needs it to run.',
+    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. Only enrolment needs it.',
   runsUntilStopped: true,
   settings: { directory: folderSetting, servers: reachSetting, exitWithParent: parentSetting },
   examples: [{ comment: 'While routers are set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],

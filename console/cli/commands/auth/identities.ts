@@ -47,7 +47,7 @@ export const authAddCommand = defineCommand({
       placeholder: 'KEY',
       group: 'Options',
       describe: 'Public NKey (U...) of a key created elsewhere',
-      schema: anyText.refine(isPublicUserKey, 'is no public NKey of a user').optional(),
+      schema: anyText.refine(isPublicUserKey, 'is not a public user NKey').optional(),
     }),
   },
   examples: [
@@ -128,7 +128,7 @@ export const authRevokeCommand = defineCommand({
       ...(model === 'disabled' ? ['  the controllers refuse it too'] : []),
       ...(marked instanceof QuorateError
         ? [
-            `  ${out.style('warn', '▲')} the controllers could not be told: ${marked.message}`,
+            `  ${out.style('warn', '▲')} the controllers could not be notified: ${marked.message}`,
             `    quorate model update router ${name} --set disabled=true`,
           ]
         : []),

@@ -19,7 +19,7 @@ const hostSchema = text(
     .string()
     .regex(
       /^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?|[0-9A-Fa-f:]{2,45})$/,
-      'is no name or address of a host',
+      'is not a host name or an address',
     ),
 );
 const defaultHost = '127.0.0.1';
@@ -169,7 +169,7 @@ export function added(
 export const authCertificateCommand = defineCommand({
   path: ['auth', 'certificate'],
   summary: 'Make a new certificate for the NATS servers',
-  description: `Each is good for ${serverDays} days. The authority stays, so no client notices; with --nats-host the names and addresses of the hosts change too.`,
+  description: `Each is valid for ${serverDays} days. The authority stays, so no client notices; with --nats-host the names and addresses of the hosts change too.`,
   settings: {
     directory: folderSetting,
     hosts: setting({
@@ -198,7 +198,7 @@ export const authCertificateCommand = defineCommand({
     else
       out.print(
         [
-          done(out, `${certificate} is good for ${serverDays} days, for ${deployment.hosts.join(', ')}`),
+          done(out, `${certificate} is valid for ${serverDays} days, for ${deployment.hosts.join(', ')}`),
           `  ${told.done ? told.sentence : `${told.sentence}; ${fileNames.certificate} and ${fileNames.privateKey} go there too`}`,
         ].join('\n'),
       );

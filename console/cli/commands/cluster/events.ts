@@ -22,7 +22,7 @@ import { aborted } from '../signals.js';
 /** An index of the model, or a time. */
 const sinceSchema = z.union(
   [integer(0, Number.MAX_SAFE_INTEGER).transform((index) => ({ index })), pastTime().transform((at) => ({ at }))],
-  { error: 'must be a time, as 2h (two hours ago) or 2026-12-20T09:30, or an index of the model' },
+  { error: 'must be a time, such as 2h (two hours ago) or 2026-12-20T09:30, or an index of the model' },
 );
 
 const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
@@ -31,7 +31,7 @@ export const eventsCommand = defineCommand({
   path: ['events'],
   summary: 'Show what happens, and what happened: cluster, routers, model, alerts',
   description:
-    'Runs until Ctrl-C. An event that was published twice is shown once. With --since 2h it begins with what happened in the last two hours, as the controllers remember it, and continues live without a gap. With --since INDEX it begins with the changes of the model after that index. `quorate incidents` tells the same in short.',
+    'Runs until Ctrl-C. An event that was published twice is shown once. With --since 2h it begins with what happened in the last two hours, as the controllers remember it, and continues live without a gap. With --since INDEX it begins with the changes of the model after that index. `quorate incidents` shows a summary.',
   settings: {
     namespaces: setting({
       flag: 'namespace',
@@ -121,7 +121,7 @@ export const eventsCommand = defineCommand({
         'Give --since 2h or --since INDEX, or leave --no-follow out.',
       );
     if (until !== undefined && typeof since === 'object' && 'index' in since)
-      throw usageError('--until does not fit to an index', 'Give --since a time too, as 2h.');
+      throw usageError('--until cannot be used with an index', 'Give --since a time too, such as 2h.');
     return withSession(context, given, async (session) => {
       const { out, signal } = context;
       const done = new AbortController();
@@ -283,7 +283,7 @@ async function positionAt(client: ApiClient, index: number): Promise<Position> {
 
 function explainTooOld(error: unknown): never {
   if (!(error instanceof QuorateError) || error.code !== 'snapshot-required') throw error;
-  throw new QuorateError('snapshot-required', 'the controllers do not keep the changes of so long ago', {
+  throw new QuorateError('snapshot-required', 'the controllers no longer keep changes that old', {
     remedy: 'Give a later index; --since 0 begins with the oldest change that is kept.',
     cause: error,
   });

@@ -64,7 +64,7 @@ export const snapshotCreateCommand = defineCommand({
       const node = given.node ?? (await readCluster(client, given.cluster)).rows.find((row) => row.leads)?.id;
       if (node === undefined)
         throw new QuorateError('no-leader', 'no controller leads now', {
-          remedy: 'Name the controller that is to write it: --node ID.',
+          remedy: 'Name the controller that should write it: --node ID.',
         });
       const made = await out.during(
         `${node} writes a snapshot`,

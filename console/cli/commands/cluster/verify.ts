@@ -54,7 +54,7 @@ export const verifyCommand = defineCommand({
       if (compared.groups.length > 1 || (agree && isAlarmed))
         await client
           .request('model.compare', {})
-          .catch((error: unknown) => out.warn(`the leader was not told: ${toQuorateError(error).message}`));
+          .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
       if (out.json) {
         out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
         return agree ? 0 : 1;

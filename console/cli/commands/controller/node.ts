@@ -21,7 +21,7 @@ export const nodeCommand = defineCommand({
   path: ['node'],
   summary: 'Run a controller',
   description:
-    'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: when N are there they begin the cluster, and one that comes later, or replaces another, is joined by itself. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one then begins the cluster with --bootstrap. To restart a controller, use the same command: what begins a cluster has no effect on one that is there. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
+    'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: once N are running they form the cluster, and one that starts later, or replaces another, joins automatically. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one then begins the cluster with --bootstrap. To restart a controller, use the same command: the bootstrap options have no effect on an existing cluster. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -51,7 +51,7 @@ export const nodeCommand = defineCommand({
       placeholder: 'N',
       group: 'Options',
       describe:
-        'The same on all controllers: begin a cluster when N blank ones are there, or join the one that has fewer voters',
+        'The same on all controllers: form a cluster once N blank ones are running, or join an existing one that has fewer than N voters',
       schema: integer(1, 9).optional(),
     }),
     restoreFrom: setting({
@@ -256,7 +256,7 @@ export const nodeCommand = defineCommand({
       throw new QuorateError(
         'usage',
         `a heartbeat every ${given.heartbeatInterval} ms is too rare for an election timeout of ${given.electionTimeout} ms`,
-        { remedy: 'Let --election-timeout be at least three times --heartbeat-interval.' },
+        { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
       );
     }
     const stop = stopSignal(context, given.exitWithParent);

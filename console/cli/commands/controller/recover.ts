@@ -195,7 +195,7 @@ function choose(view: RecoveryView, wanted: string | undefined): Survivor {
   if (view.survivors.length === 0) {
     throw new QuorateError('no-responders', 'no member of the cluster is heard', {
       remedy:
-        'Start a controller that survived and try again, or recover its directory where it lies: `quorate recover --data-dir DIR`.',
+        'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`.',
     });
   }
   const node = wanted ?? view.recommended;

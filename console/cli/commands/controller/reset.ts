@@ -29,7 +29,7 @@ export const resetCommand = defineCommand({
     noBackup: setting({
       flag: 'no-backup',
       group: 'Options',
-      describe: 'Delete what was there instead of moving it away',
+      describe: 'Delete the old contents instead of keeping a backup',
       schema: onOff,
     }),
     yes: setting({

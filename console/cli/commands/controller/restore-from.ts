@@ -98,7 +98,7 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   if (dataDirectory === undefined || nodeId === undefined)
     throw usageError(
       `--from needs ${dataDirectory === undefined ? 'the directory' : 'the id'} of the controller that begins the cluster`,
-      'Give --data-dir DIR and --id ID, as `quorate node` is given them.',
+      'Give --data-dir DIR and --id ID, the same as for `quorate node`.',
     );
   refuseOtherSources(given, file);
   const offline = await loadOffline();
@@ -131,7 +131,7 @@ function refuseOtherSources({ bootstrap, standalone, restoreFrom: other }: Resto
   if (others.length === 0) return;
   throw new QuorateError(
     'invalid-config',
-    `more than one source is given: --from ${file}, and for this controller is configured ${listed(others)}`,
+    `more than one source is given: --from ${file}, and the settings of this controller name ${listed(others)}`,
     { remedy: 'A model has one source: remove the others from the environment and the config file.' },
   );
 }

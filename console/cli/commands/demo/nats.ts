@@ -12,7 +12,7 @@ export function findNatsServer(env: NodeJS.ProcessEnv): string {
   const named = env['NATS_SERVER'];
   if (named !== undefined && named !== '') {
     if (isProgram(named)) return named;
-    throw new QuorateError('program-missing', `NATS_SERVER names ${named}, which is no program`, {
+    throw new QuorateError('program-missing', `NATS_SERVER names ${named}, which is not a program`, {
       remedy: 'Correct it, or unset it.',
     });
   }

@@ -60,7 +60,7 @@ export class DemoDirectory {
     const data = readRecord(path);
     if (data === undefined || runningIn(path, data).length === 0) {
       throw new QuorateError('not-found', `no demo runs in ${path}`, {
-        remedy: 'Name its directory with --data-dir, where it was started with one.',
+        remedy: 'Name its directory with --data-dir, if it was started with one.',
       });
     }
     return new DemoDirectory(path, data);

@@ -45,7 +45,7 @@ export function renderMan(root: Command, commands: readonly Command[]): string {
     '.SH COMMANDS',
     ...shown.flatMap((command) => commandLines(command, commands)),
     '.SH COMMON OPTIONS',
-    'Those that connect to NATS take all of these.',
+    'All commands that connect to NATS take these options.',
     ...common.flatMap(settingLines),
     '.SH EXIT STATUS',
     ...exitCodes.flatMap(([code, meaning]) => ['.TP', `.B ${code}`, escaped(meaning)]),
@@ -59,13 +59,13 @@ export function renderMan(root: Command, commands: readonly Command[]): string {
 
 const exitCodes = [
   ['0', 'Done.'],
-  ['1', 'Refused, or failed; of quorate status: something is wrong that needs somebody now.'],
+  ['1', 'Refused, or failed; for quorate status: the cluster needs attention now.'],
   ['2', 'The command line or the configuration is not valid.'],
   ['130, 143', 'Ended by SIGINT or SIGTERM.'],
 ] as const;
 
 const files = [
-  ['./quorate.yaml, ~/.config/quorate/config.yaml', 'Settings; the first that is there is read, alone.'],
+  ['./quorate.yaml, ~/.config/quorate/config.yaml', 'Settings; only the first file that exists is read.'],
   ['~/.config/quorate/contexts.yaml', 'Clusters by name; see quorate context.'],
   ['~/.config/quorate/keys.yaml', 'Keys of the console.'],
 ] as const;

@@ -97,7 +97,7 @@ async function readSource(file: string, kind: string | undefined): Promise<Sourc
     code: 'import-invalid',
     remedy: 'Correct the path; - reads standard input.',
   });
-  if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: what wrote it may have failed.');
+  if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: the export may have failed.');
   if (/\.[ct]sv$/i.test(file) || isTable(text)) return readTable(text, where, kind);
   if (kind !== undefined)
     throw usageError('--kind is for tables (CSV)', 'Leave it out: the file says what its entities are.');
@@ -142,7 +142,9 @@ function gateMissing(source: Source, leader: NodeStatus): QuorateError | null {
     older.length === 0
       ? 'the feature model-import is not enabled yet'
       : `the feature model-import is not enabled: ${older.join(', ')} ${older.length === 1 ? 'does' : 'do'} not understand it`,
-    older.length === 0 ? { remedy: 'Wait a few seconds: the leader raises it when all members have been heard.' } : {},
+    older.length === 0
+      ? { remedy: 'Wait a few seconds: the leader enables it when it has heard from all members.' }
+      : {},
   );
 }
 

@@ -121,7 +121,7 @@ export const modelDiffCommand = defineCommand({
       if (fields === null)
         throw new QuorateError(
           'not-found',
-          `what the ${kind} ${ref} was before ${formatPosition(found.position)} is not kept`,
+          `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
           {
             remedy: `See what it was after: \`quorate model history ${kind} ${ref} --json\`.`,
           },
@@ -169,7 +169,7 @@ async function findChange(
     'not-found',
     change === undefined
       ? `no change of the ${kind} ${ref} is kept`
-      : `${change} is no change of the ${kind} ${ref} that is kept`,
+      : `${change} is not in the history of the ${kind} ${ref}`,
     { remedy: notKeptRemedy(kind, ref, forgotten) },
   );
 }

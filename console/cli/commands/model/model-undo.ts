@@ -36,7 +36,7 @@ export const modelUndoCommand = defineCommand({
       flag: 'overwrite',
       group: 'Options',
       describe:
-        'Also if an entity was changed again since: puts back the fields that CHANGE affected, and keeps the others',
+        'Undo even if an entity was changed again since: restores the fields that CHANGE affected, and keeps the others',
       schema: onOff,
     }),
     dryRun: setting({ flag: 'dry-run', group: 'Options', describe: 'Only show what it would do', schema: onOff }),
@@ -46,7 +46,7 @@ export const modelUndoCommand = defineCommand({
   },
   examples: [
     { comment: 'Find the change', line: 'quorate model history' },
-    { comment: 'What would its undo do?', line: 'quorate model undo r42@3 --dry-run' },
+    { comment: 'Preview the undo', line: 'quorate model undo r42@3 --dry-run' },
     { comment: 'Undo it, after a typed confirmation', line: 'quorate model undo r42@3' },
   ],
   jsonShape: '{ counts: [{ type, kind, count }], position }; with --dry-run the plan',
@@ -73,7 +73,8 @@ export const modelUndoCommand = defineCommand({
       const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
       const done = await out.during('Undoing', undoing);
       if (out.json) out.printJson(done);
-      else if (done.counts.length === 0) out.print('Nothing had to be changed: all is as it was before.');
+      else if (done.counts.length === 0)
+        out.print('Nothing was changed: the entities already have their earlier values.');
       else
         out.print(
           `${out.style('good', '✔')} ${countsText(done.counts)}${inTarget(context)}  ${out.style('dim', `position ${formatPosition(done.position)}; to take it back: quorate model undo ${formatPosition(done.position)}`)}`,
@@ -96,7 +97,7 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
     `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,
     out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
     '',
-    ...(steps.length === 0 ? ['Nothing would change: all is as it was before.'] : []),
+    ...(steps.length === 0 ? ['Nothing would change: the entities already have their earlier values.'] : []),
     ...shown.map((step) => {
       const name = (step.before ?? step.after)?.name ?? step.id;
       const fields = step.type === 'updated' ? `: ${fieldsOfStep(step).map(fieldText).join(', ')}` : '';

@@ -127,7 +127,7 @@ export const modelUpdateCommand = defineCommand({
   path: ['model', 'update'],
   summary: 'Change an entity, from flags or from a file',
   description:
-    'Only what is given changes: fields of the spec and tags are merged by key, and null takes a key away. A `version` in the file makes it a compare-and-set, as --if-version does.',
+    'Changes only the given values: fields of the spec and tags are merged by key, and null removes a key. A `version` in the file makes it a compare-and-set, as --if-version does.',
   changes: always,
   args: {
     kind: optionalKind,
@@ -141,7 +141,7 @@ export const modelUpdateCommand = defineCommand({
   settings: { ...inputSettings, version: versionSetting, requestId: requestIdSetting, ...clientSettings },
   examples: [
     { comment: 'One field', line: 'quorate model update service web --set terminatorStrategy=random' },
-    { comment: 'A new name, and a tag taken away', line: 'quorate model update service web --name shop --tag site-' },
+    { comment: 'Rename it, and remove a tag', line: 'quorate model update service web --name shop --tag site-' },
     { comment: 'From a file', line: 'quorate model update -f web.yaml' },
   ],
   jsonShape: writtenShape,

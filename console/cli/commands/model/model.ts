@@ -60,7 +60,7 @@ export const modelGroup = defineGroup({
   path: ['model'],
   summary: 'Read and change the model: routers, services, identities, policies',
   examples: [
-    { comment: 'What is there', line: 'quorate model list' },
+    { comment: 'Count the entities of each kind', line: 'quorate model list' },
     { comment: 'Add a service', line: 'quorate model create service --name web --set terminatorStrategy=weighted' },
   ],
 });

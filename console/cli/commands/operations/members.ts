@@ -123,7 +123,7 @@ export const joinCommand = defineCommand({
       placeholder: 'ROLE',
       group: 'Options',
       choices: ['voter', 'learner'],
-      describe: 'What it becomes: voter or learner',
+      describe: 'Role of the new member: voter or learner',
       defaultText: 'voter',
       schema: choice(['voter', 'learner']).default('voter'),
     }),
@@ -147,7 +147,7 @@ export const removeCommand = defineCommand({
   args: { node: idOf('member') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [
-    { comment: 'What would it mean?', line: 'quorate members remove ctrl2 --dry-run' },
+    { comment: 'Preview the effect', line: 'quorate members remove ctrl2 --dry-run' },
     { comment: 'Remove it, after a typed confirmation', line: 'quorate members remove ctrl2' },
     { comment: 'In a script', line: 'quorate members remove ctrl2 --yes --i-understand ctrl2' },
   ],
@@ -179,7 +179,7 @@ export const replaceCommand = defineCommand({
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [
-    { comment: 'What would it mean?', line: 'quorate members replace ctrl2 ctrl4 --dry-run' },
+    { comment: 'Preview the effect', line: 'quorate members replace ctrl2 ctrl4 --dry-run' },
     { comment: 'Replace it, after a typed confirmation', line: 'quorate members replace ctrl2 ctrl4' },
     { comment: 'In a script', line: 'quorate members replace ctrl2 ctrl4 --yes --i-understand ctrl2' },
   ],
@@ -194,7 +194,7 @@ export const promoteCommand = defineCommand({
   changes: always,
   args: { node: idOf('learner') },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [{ comment: 'When it has caught up and stays so', line: 'quorate members promote ctrl4' }],
+  examples: [{ comment: 'Promote a learner that has caught up', line: 'quorate members promote ctrl4' }],
   jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'promote', node: given.node }),
 });
@@ -206,7 +206,7 @@ export const demoteCommand = defineCommand({
   changes: always,
   args: { node: idOf('voter') },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [{ comment: 'What would it mean?', line: 'quorate members demote ctrl4 --dry-run' }],
+  examples: [{ comment: 'Preview the effect', line: 'quorate members demote ctrl4 --dry-run' }],
   jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'demote', node: given.node }),
 });
@@ -226,7 +226,7 @@ export const transferCommand = defineCommand({
   settings: { ...operationSettings, ...clientSettings },
   examples: [
     { comment: 'To ctrl2', line: 'quorate members transfer ctrl2' },
-    { comment: 'Away from whoever leads now, in a script', line: 'quorate members transfer --yes' },
+    { comment: 'Transfer to any other voter, in a script', line: 'quorate members transfer --yes' },
   ],
   jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'transfer', to: given.to ?? null }),

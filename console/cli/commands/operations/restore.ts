@@ -85,7 +85,7 @@ export const restoreCommand = defineCommand({
     }
     if (file === undefined)
       throw usageError(
-        'FILE is missing: which snapshot is to be restored?',
+        'FILE is missing: the snapshot to restore',
         'Give FILE to restore it into the running cluster; to begin a new cluster on it, --from FILE.',
       );
     const running = { ...given, cluster: given.cluster ?? defaultCluster };

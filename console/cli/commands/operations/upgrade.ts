@@ -26,7 +26,7 @@ export const upgradeCommand = defineCommand({
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [
-    { comment: 'What would it mean for ctrl2?', line: 'quorate upgrade ctrl2 --dry-run' },
+    { comment: 'Preview the upgrade of ctrl2', line: 'quorate upgrade ctrl2 --dry-run' },
     { comment: 'All that are older than this program, the leader last', line: 'quorate upgrade' },
   ],
   jsonShape: `${operationJsonShape}; without an ID, one such object for each member`,

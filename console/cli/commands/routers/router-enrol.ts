@@ -41,7 +41,7 @@ export const routerEnrolCommand = defineCommand({
   jsonShape: '{ router, publicKey, configFile }',
   async run({ out }, given) {
     if ((given.token === undefined) === (given.tokenFrom === undefined))
-      throw usageError('the token is given once: --token or --token-from', 'Give what `quorate auth enrol` printed.');
+      throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');
     const token = decodeToken(given.token ?? (await readGiven(given.tokenFrom ?? '')));
     const done = await out.during('Handing in the key', enrol(token, resolve(given.dataDirectory), Date.now()));
     if (out.json) out.printJson(done);

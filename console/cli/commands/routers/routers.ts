@@ -81,7 +81,7 @@ function shown(
   const json = { known: all.length, online, inSync, routers };
   const head =
     all.length === 0
-      ? 'No router has been heard of.'
+      ? 'No router has connected yet.'
       : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync`;
   const table =
     routers.length === 0
