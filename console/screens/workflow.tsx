@@ -100,7 +100,7 @@ function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
       const age = state.now - phase.at;
       return [
         title([
-          { text: `checked ${formatAge(age)} ago; nothing was changed yet`, tone: age > 30_000 ? 'warn' : 'dim' },
+          { text: `nothing was changed yet; checked ${formatAge(age)} ago`, tone: age > 30_000 ? 'warn' : 'dim' },
         ]),
         ...(phase.how === null ? [] : [...sentenceLines(glyphs.info, howWords[phase.how], width, 'info'), []]),
         ...entityLines(state, dialog, phase.plan),

@@ -255,8 +255,11 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
 
 function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   const [first] = events;
-  const heaviest = troubles.reduce((a, b) => (b.weight > a.weight ? b : a));
-  const gone = new Set(troubles.flatMap(({ key }) => (key.startsWith(away('')) ? [key] : [])));
+  // An ongoing incident is named after a trouble that is still there.
+  const ongoing = troubles.filter(({ endedAt }) => endedAt === null);
+  const named = ongoing.length > 0 ? ongoing : troubles;
+  const heaviest = named.reduce((a, b) => (b.weight > a.weight ? b : a));
+  const gone = new Set(named.flatMap(({ key }) => (key.startsWith(away('')) ? [key] : [])));
   const ends = troubles.map(({ endedAt }) => endedAt);
   return {
     id: first === undefined ? '' : eventKeyOf(first),

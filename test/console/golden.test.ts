@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { byText } from '../../console/state/words/format.js';
+import { degradedState } from './fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 import { goldenDirectory, goldens, kept } from './golden.js';
 import { scenes, sizes } from './scenes.js';
@@ -33,4 +34,12 @@ test('a narrow terminal shows what is typed to confirm, the cluster, and how man
       t.regex(frame, /Type \w+ to .* in cluster demo.*: \w+▏/u);
       t.regex(frame, /survives \w+ failure\b/u);
     }
+});
+
+test('a terminal that is too low for the overview shows its first rows whole', (t) => {
+  for (const rows of [16, 18, 20]) {
+    const frame = frameOf(degradedState({ columns: 60, rows }));
+    t.regex(frame, /n3 \(voter\) has been silent.*\n +→ Start it/u);
+    t.regex(frame, /Controllers .*\n +Controller +State.*\n. n1 /u);
+  }
 });

@@ -55,8 +55,8 @@ test('a leader that was killed, the election and its return are one incident', (
   });
   t.is(incident && took(incident), 30);
   t.deepEqual(
-    incidentsOf(events.slice(0, 3)).map(({ endedAt }) => endedAt),
-    [null],
+    incidentsOf(events.slice(0, 3)).map(({ title, endedAt }) => [title, endedAt]),
+    [['c2 away', null]],
     'it lasts while the member is away',
   );
 });

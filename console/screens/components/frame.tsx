@@ -28,7 +28,10 @@ export function Frame({ state, children }: { readonly state: State; readonly chi
       <HealthLine state={state} />
       <InsecureLine state={state} />
       <Box flexDirection="column" height={bodyRows(state)} overflow="hidden">
-        {children}
+        {/* A screen that is too tall loses its last rows. If it shrank, its rows would be drawn over each other. */}
+        <Box flexDirection="column" flexShrink={0}>
+          {children}
+        </Box>
       </Box>
       <Flash state={state} />
       <Line
