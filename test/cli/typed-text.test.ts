@@ -48,7 +48,7 @@ test('--set', (t) => {
 
 test('a no-break space in the place of an ordinary one is named as the cause', (t) => {
   t.throws(() => parseDocuments('name: a\ntags:\n\u00a0\u00a0site: b\n', 'web.yaml'), {
-    message: /web.yaml:3: a no-break space/,
+    message: /web.yaml:3: this is a no-break space/,
   });
   t.is(parseDocuments('name: a\ntags: { note: "x:\u00a0y" }\n', 'web.yaml')[0]?.tags?.['note'], 'x:\u00a0y');
 });

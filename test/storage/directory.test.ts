@@ -223,7 +223,7 @@ test('damage that SQLite cannot see is found: a gap, a short log, a rotten entry
     change(directory, 'raft.db', ...statements);
     return inspectDirectory(directory, { thorough: true }).raft.damage.join(' ');
   };
-  t.regex(await damageAfter('DELETE FROM entries WHERE idx = 7'), /gaps.*missing: 7\./);
+  t.regex(await damageAfter('DELETE FROM entries WHERE idx = 7'), /gaps.*checksum: 7\./);
   t.regex(await damageAfter('DELETE FROM entries WHERE idx < 7'), /gaps/);
   t.regex(await damageAfter("UPDATE entries SET data = x'00' WHERE idx = 9"), /checksum.* 9\./);
   t.regex(await damageAfter("DELETE FROM state WHERE key = 'identity'"), /id of its controller is missing/);
