@@ -1,8 +1,11 @@
-/** What routers are promised, each against real clients, the real service and a real nats-server. */
+/**
+ * What routers are promised, each against real clients, the real service and a real nats-server. The tests take turns: side by
+ * side, their clusters would share one event loop, and miss each other's heartbeats.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import test from 'ava';
+import ava from 'ava';
 import { connectRouter, endpointFileName, openConnection, subjectsOf } from '../../messaging/index.js';
 import { readEndpointFile } from '../../messaging/router/endpoint-file.js';
 import { serviceLimits } from '../../node/server/routers/limits.js';
@@ -15,6 +18,7 @@ import { anyList, isGoodAfter } from './support/lists.js';
 import { ModelSource } from './support/source.js';
 import { clusterFor, endpointIds, inSync, liveRouter, router } from './support/watched.js';
 
+const test = ava.serial;
 const subjects = subjectsOf(clusterName);
 
 // The promises of docs/routers.md, in its words: each test of one is named after it.
@@ -720,6 +724,8 @@ test('routers upgraded first, then one controller of three, then the others: nob
   await inSync(t, first, upgraded.client);
   // One controller of three is new; a router that speaks nothing older finds it each time, though two of three refuse it.
   const second = await start('n2', 2);
+  const witness = await openConnection({ servers: [nats.url], name: 'witness' });
+  t.teardown(() => witness.close());
   for (let index = 0; index < 8; index += 1) {
     const ahead = await liveRouter(t, second, { id: `ahead-${index}`, protocol: { min: 2, max: 2 } });
     t.deepEqual(
@@ -729,12 +735,16 @@ test('routers upgraded first, then one controller of three, then the others: nob
     change(first, `s2-${index}`);
     await inSync(t, first, ahead.client);
     // Nor do those that refuse it get it back when it is told to say hello again.
-    const before = ahead.client.counters.hellos;
+    const hello = (node?: string) => subjects.routerRequest(`ahead-${index}`, 'hello', node);
+    const greeted: string[] = [];
+    for (const node of [undefined, 'n1', 'n2', 'n3'])
+      witness.subscribe(hello(node), { callback: (_error, { subject }) => void greeted.push(subject) });
+    await witness.flush();
     second.send(subjects.routerDirect(`ahead-${index}`), { v: 1, what: 'hello-again', reason: 'a test' });
-    await eventually(() => ahead.client.counters.hellos > before, { what: 'another hello' });
+    await eventually(() => greeted.length > 0, { what: 'another hello' });
     change(first, `s3-${index}`);
     await inSync(t, first, ahead.client);
-    t.is(ahead.client.counters.hellos, before + 1, 'it went to the one that knows it');
+    t.is(greeted[0], hello('n2'), 'it went to the one that knows it');
   }
   await inSync(t, first, upgraded.client);
   await start('n1', 2);
