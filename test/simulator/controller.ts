@@ -246,6 +246,7 @@ export class SimulatedController {
     this.build = this.#drawBuild();
     const storage = new SimulatedStorage(this.id, this.disk, world.snapshots, {
       random: this.#random,
+      isOlderBuild: this.build === olderBuild,
       now: () => this.#monotonicMs + this.clockOffsetMs + 1_000_000,
       later: (delayMs, call) => this.#later(delayMs, call),
       powerOff: () => this.#powerOff(),
@@ -256,7 +257,11 @@ export class SimulatedController {
       installed: (meta) => this.log.checker.installed(this.id, meta),
       recovered: (meta, model, before) => world.recovered(this, meta, model, before),
       fired: (fault) => world.cover(`disk: ${fault}`),
-      doubted: (what) => world.cover(`past: ${what}`),
+      doubted: (what) => {
+        world.cover(`past: ${what}`);
+        // Schedules with mixed builds set no disk back, and a leader of the first release could not end a doubt.
+        if (olderBuild !== undefined) world.violate('start', `${this.id} has an intact disk, and ${what}`);
+      },
     });
     const transport: Transport = {
       send: (message) => this.#send(message),

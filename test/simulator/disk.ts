@@ -34,6 +34,7 @@ import {
   checkHardState,
   debtAfter,
   incarnationAfter,
+  pastsAtStart,
   refuseOther,
 } from '../../node/storage/log/log-rules.js';
 import type { PreparedHash } from '../../node/storage/model/hash-model.js';
@@ -70,6 +71,8 @@ export class PowerLoss extends Error {
 /** What the disk needs of the world around it. */
 export interface DiskSurroundings {
   readonly random: Random;
+  /** The first release counts its starts by one, and keeps no record of promises. */
+  readonly isOlderBuild?: boolean;
   /** The time of day, as this controller's clock has it. */
   now(): number;
   /** Calls later, if this process still lives then. */
@@ -176,6 +179,7 @@ export class SimulatedDisk {
   damagedMark: string | null = null;
   incarnation = 0;
   pasts: readonly KnownPast[] = [];
+  pastsKeptBy: number | undefined;
   /** As the process sees it. */
   model = new MemoryModelStore();
   /** As it would be after a loss of power, at the least. */
@@ -201,10 +205,22 @@ export class SimulatedDisk {
   forgottenTerm: Term = 0;
 
   image() {
-    const { entries, point, hardState, identity, removed, debt, incarnation, pasts, durableModel } = this;
+    const { entries, point, hardState, identity, removed, debt, incarnation, pasts, pastsKeptBy, durableModel } = this;
     const model = copyModel(durableModel);
     const rotten = [...this.rotten].filter((index) => index > 0);
-    return { entries: [...entries], point, hardState, identity, removed, debt, incarnation, pasts, model, rotten };
+    return {
+      entries: [...entries],
+      point,
+      hardState,
+      identity,
+      removed,
+      debt,
+      incarnation,
+      pasts,
+      pastsKeptBy,
+      model,
+      rotten,
+    };
   }
 
   /** Becomes what it was, or another was; an empty one where nothing is given. The process must have ended. */
@@ -316,9 +332,14 @@ class SimulatedRaftStore implements RaftStore {
     this.#disk = disk;
     this.#surroundings = surroundings;
     this.#hardState = disk.hardState;
-    this.#pasts = disk.pasts;
     this.#incarnationBefore = disk.incarnation;
-    disk.incarnation = incarnationAfter(disk.incarnation, surroundings.now());
+    if (surroundings.isOlderBuild) disk.incarnation += 1;
+    else {
+      disk.pasts = pastsAtStart(disk);
+      disk.incarnation = incarnationAfter(disk.incarnation, surroundings.now());
+      disk.pastsKeptBy = disk.incarnation;
+    }
+    this.#pasts = disk.pasts;
   }
 
   firstIndex(): Index {
@@ -374,6 +395,7 @@ class SimulatedRaftStore implements RaftStore {
   beginAfter(incarnation: number): void {
     this.#refuseFull();
     this.#disk.incarnation = Math.max(incarnation, this.#disk.incarnation);
+    this.#disk.pastsKeptBy = this.#disk.incarnation;
   }
 
   pasts(): readonly KnownPast[] {

@@ -2,6 +2,7 @@
 import type { TestFn } from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { InvariantViolation } from '../../node/raft/invariant.js';
+import { unknownDebt } from '../../node/raft/past.js';
 import type { Entry, HardState } from '../../node/raft/types.js';
 import type { CompactionPoint, PersistBatch, RaftStore } from '../../node/storage/types.js';
 
@@ -216,6 +217,13 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
       t.deepEqual(setting.reopen().debt(), { index: 9, term: 3 }, 'to lose more owes no less');
     },
   );
+
+  test(title('a doubtful member that drops damaged entries stays doubtful'), (t) => {
+    const setting = makeSetting();
+    setting.store().persist({ entries: entriesFrom(1, 9, 1), hardState: hardState(3, 'n2', 5), debt: unknownDebt });
+    setting.store().dropDamagedFrom(7);
+    t.deepEqual(setting.reopen().debt(), unknownDebt);
+  });
 
   test(title('the directory belongs to one controller of one cluster, for ever'), (t) => {
     const setting = makeSetting();

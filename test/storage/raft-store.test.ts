@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import { SqliteRaftStore } from '../../node/storage/log/raft-store.js';
+import { StateRows } from '../../node/storage/log/state-rows.js';
 import type { CompactionPoint } from '../../node/storage/types.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { bytesMax, entriesFrom, type RaftStoreSetting, raftStoreContract } from './raft-store-contract.js';
@@ -111,4 +112,18 @@ test('what an older build left when it was killed while it laid the write-ahead 
     after.close();
   }
   t.is(open().hardState().term, 3);
+});
+
+test("after a start of version 0.1.0, the member's outdated record of its own promises is dropped for good", (t) => {
+  const path = join(temporaryDirectory('downgrade'), 'raft.db');
+  const store = new SqliteRaftStore(path);
+  store.setIdentity({ clusterName: 'lab', clusterId: 'c1', nodeId: 'n1' });
+  const pasts = ['n1', 'n2'].map((id) => ({ id, life: 1, before: 0, term: 1, index: 0 }));
+  store.persist({ hardState: { term: 1, vote: 'n2', commit: 0 }, pasts });
+  store.beginAfter(40);
+  t.deepEqual(new SqliteRaftStore(path).pasts(), pasts);
+  // This is all that version 0.1.0 writes at its start.
+  new StateRows(new Database(path)).put('incarnation', 42);
+  t.deepEqual(new SqliteRaftStore(path).pasts(), pasts.slice(1));
+  t.deepEqual(new SqliteRaftStore(path).pasts(), pasts.slice(1), 'also if that start stored nothing else');
 });

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
-import type { Entry, HardState, Index, LogDebt } from '../../raft/types.js';
+import type { Entry, HardState, Index, KnownPast, LogDebt } from '../../raft/types.js';
 import type { CompactionPoint, Identity } from '../types.js';
 
 export const blankHardState: HardState = { term: 0, vote: '', commit: 0 };
@@ -65,12 +65,26 @@ export function mayDrop(
 
 /** The debt after dropping log entries up to `lastIndex`, combined with any earlier debt. */
 export function debtAfter(before: LogDebt | null, hardState: HardState, lastIndex: Index): LogDebt {
-  return { index: Math.max(lastIndex, before?.index ?? 0), term: hardState.term };
+  return { index: Math.max(lastIndex, before?.index ?? 0), term: Math.max(hardState.term, before?.term ?? 0) };
 }
 
 /** See `RaftStore.incarnation`. */
 export function incarnationAfter(before: number, now: number): number {
   return Math.max(before + 1, Math.floor(now));
+}
+
+/**
+ * The stored promises that still hold at a start. If a version without this record ran last, the member's own entry is out
+ * of date, and would make an intact disk look like an older copy. Its term and its log then stand in for that entry.
+ */
+export function pastsAtStart(stored: {
+  readonly pasts: readonly KnownPast[];
+  readonly pastsKeptBy: number | undefined;
+  readonly incarnation: number;
+  readonly identity: Identity | null;
+}): readonly KnownPast[] {
+  const { pasts, incarnation, pastsKeptBy = incarnation, identity } = stored;
+  return pastsKeptBy === incarnation ? pasts : pasts.filter(({ id }) => id !== identity?.nodeId);
 }
 
 /** A directory belongs to one controller of one cluster, for ever. */

@@ -20,6 +20,7 @@ import {
   checkHardState,
   debtAfter,
   incarnationAfter,
+  pastsAtStart,
   refuseOther,
 } from './log-rules.js';
 import { StateRows, type StateValue } from './state-rows.js';
@@ -84,10 +85,15 @@ export class SqliteRaftStore implements RaftStore {
     this.#identity = this.#state.get('identity') ?? null;
     this.#standalone = this.#state.get('standalone') ?? false;
     this.#lastIndex = this.#readLastIndex();
-    this.#pasts = this.#state.get('pasts') ?? [];
     this.#incarnationBefore = this.#state.get('incarnation') ?? 0;
     this.#incarnation = incarnationAfter(this.#incarnationBefore, options.now?.() ?? 0);
-    this.#write(() => this.#state.put('incarnation', this.#incarnation));
+    this.#pasts = pastsAtStart({
+      pasts: this.#state.get('pasts') ?? [],
+      pastsKeptBy: this.#state.get('pastsKeptBy'),
+      incarnation: this.#incarnationBefore,
+      identity: this.#identity,
+    });
+    this.beginAfter(this.#incarnation);
   }
 
   // ------------------------------------------------------------------------------------------------------------- reading
@@ -136,7 +142,12 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   beginAfter(incarnation: number): void {
-    this.#write(() => this.#state.put('incarnation', Math.max(incarnation, this.#incarnation)));
+    const last = Math.max(incarnation, this.#incarnation);
+    this.#write(() => {
+      this.#state.put('incarnation', last);
+      this.#state.put('pastsKeptBy', last);
+      this.#state.put('pasts', [...this.#pasts]);
+    });
   }
 
   pasts(): readonly KnownPast[] {
@@ -310,6 +321,7 @@ export class SqliteRaftStore implements RaftStore {
     });
     this.#identity = identity;
     this.#standalone = true;
+    this.#pasts = [];
     this.#point = blankCompactionPoint;
     this.#hardState = blankHardState;
     this.#commitUnwritten = false;

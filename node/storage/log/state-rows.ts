@@ -26,6 +26,8 @@ export const stateSchemas = {
       isSilent: z.literal(true).optional(),
     }),
   ),
+  /** The last incarnation that maintained `pasts`. Version 0.1.0 raises `incarnation` and leaves both alone. */
+  pastsKeptBy: z.int().min(0),
   /** Identity of this file: see `origin.ts`. */
   origin: z.object({ inode: z.string(), bornAt: z.string() }),
   /** The reason why the directory was taken out of service; it may not be served again. */
