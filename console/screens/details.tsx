@@ -56,12 +56,20 @@ export function routerLines(state: State, view: RouterView): readonly Spans[] {
   ];
 }
 
+const routerTroubles = {
+  offline: ['The router sends nothing.', 'Check that it runs and reaches a NATS server. It catches up by itself.'],
+  behind: ['The router has not applied the newest changes yet.', 'Wait some seconds. If this continues, read its log.'],
+  checking: ["The leader has not yet compared the router's model with its own.", 'Wait some seconds.'],
+  differs: [
+    'The router holds changes that this cluster does not have.',
+    'Wait some seconds: routers then reload the model. If this continues, `quorate status` shows whether another cluster has this name.',
+  ],
+} as const;
+
 /** Why a router does not have the newest model, and what to do. */
 function troubleLines(view: RouterView, width: number): readonly Spans[] {
   if (view.online && view.inSync) return [];
-  const [sentence, remedy] = view.online
-    ? ['The router has not applied the newest changes yet.', 'Wait some seconds. If this continues, read its log.']
-    : ['The router sends nothing.', 'Check that it runs and reaches a NATS server. It catches up by itself.'];
+  const [sentence, remedy] = routerTroubles[view.online ? (view.contents ?? 'behind') : 'offline'];
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }
 

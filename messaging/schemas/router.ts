@@ -200,6 +200,8 @@ export const routerViewSchema = z.object({
   endpointsIndex: z.int(),
   /** Whether the router has the leader's newest change. */
   inSync: z.boolean(),
+  /** Why the position does not count: the hash of the router's model is not compared yet, or differs from the cluster's. */
+  contents: z.enum(['checking', 'differs']).optional(),
   lastContactMs: z.number(),
   connectedTo: z.string().nullable(),
   /** Scope of the model that the router holds: the whole, or its own part. */

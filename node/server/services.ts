@@ -147,7 +147,7 @@ export class Services {
       isCurrent: () => this.#catchUp.leads,
       endpoints: endpointsOf(storage.model, config.cluster, nodeId),
       isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
-      differs: (router, position) => this.#catchUp.leads && lostHistory.differs(router, position),
+      contentsOf: (claim) => (this.#catchUp.leads ? lostHistory.contentsOf(claim) : undefined),
       publishEvent: (event) => events.routerService(event),
       log: (code, message, fields) => log.error(code, message, fields),
       onMismatch: (claimed, bound) => senders.mismatch('a message', claimed, bound),

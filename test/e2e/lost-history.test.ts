@@ -68,8 +68,20 @@ test.serial('all controllers came back from older copies: routers that were ahea
   rmSync(dataDirectory, { recursive: true });
   cpSync(`${dataDirectory}-copy`, dataDirectory, { recursive: true });
   await cluster.restart('n1');
-  await cluster.waitUntil(() => alarmsOf(cluster).includes('history-lost'), 'the alarm', slowMs);
   await cluster.leader();
+  // The lost indexes are used again, so only the routers' contents show the difference.
+  const reused = ['a', 'b', 'c', 'd', 'e', 'f'];
+  await createServices(cluster, ...reused);
+  const wronglyInSync = new Set<string>();
+  await eventually(
+    async () => {
+      for (const { id, inSync, position } of (await cluster.api.request('routers.list', {})).routers)
+        if (inSync && position !== null && comparable(position, before)) wronglyInSync.add(id);
+      return alarmsOf(cluster).includes('history-lost');
+    },
+    { what: 'the alarm', timeoutMs: slowMs },
+  );
+  t.deepEqual([...wronglyInSync], []);
   const after = await createServices(cluster, 'new');
   t.true(after.timeline.epoch > before.timeline.epoch);
   await followed(cluster, after);
@@ -77,7 +89,7 @@ test.serial('all controllers came back from older copies: routers that were ahea
     const entities = await cluster.modelOf('n1');
     return entities.flatMap(({ kind, name }) => (kind === 'service' ? [name] : [])).sort();
   };
-  t.deepEqual(await services(), ['kept', 'new']);
+  t.deepEqual(await services(), [...reused, 'kept', 'new']);
   // The advice, followed to its end.
   await quorate('restore', newest, '--yes', '--i-understand', cluster.name);
   t.deepEqual(await services(), ['kept', 'lost-1', 'lost-2', 'lost-3', 'lost-4']);

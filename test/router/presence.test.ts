@@ -307,10 +307,13 @@ test('routers that were heard before a restart are away, with when they were hea
   t.deepEqual(after.unpublished(60), []);
 });
 
-test('a router that holds another model is not in sync, whatever its position says', (t) => {
+test('a router that brought its model along is not in sync before its contents are compared', (t) => {
   const presence = new Presence(options);
-  for (const id of ['r1', 'r2']) presence.heartbeat(beat(id), standing, 0);
-  const compared = { ...standing, differs: (id: string) => id === 'r2' };
-  t.like(presence.view(compared, 0), [{ inSync: true }, { inSync: false }]);
-  t.like(presence.states(compared), { 'in-sync': 1, behind: 1 });
+  presence.hello(hello('r1'), null, 0);
+  presence.hello(hello('r2', { position: at(3) }), null, 0);
+  for (const id of ['r1', 'r2', 'r3']) presence.heartbeat(beat(id), standing, 0);
+  const compared: Standing = { ...standing, contentsOf: ({ isInherited }) => (isInherited ? 'checking' : undefined) };
+  const open = { inSync: false, contents: 'checking' };
+  t.like(presence.view(compared, 0), [{ inSync: true }, open, open]);
+  t.like(presence.states(compared), { 'in-sync': 1, behind: 2 });
 });

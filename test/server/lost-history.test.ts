@@ -24,7 +24,7 @@ test('one router begins a timeline once a day, whatever it claims, and none whil
   let mustWait = true;
   const begun: number[] = [];
   const routers = {
-    positions: () => [{ id: 'liar', position: claimed }],
+    positions: () => [{ id: 'liar', position: claimed, isInherited: true }],
     routers: () => [],
     askReports: () => undefined,
     reportOf: () => null,
@@ -53,7 +53,9 @@ test('one router begins a timeline once a day, whatever it claims, and none whil
   now = 10_000;
   await history.look();
   t.deepEqual(begun, []);
-  t.deepEqual([history.differs('liar', claimed), history.differs('other', held)], [true, false], 'known meanwhile');
+  t.is(history.contentsOf({ id: 'liar', position: claimed, isInherited: true }), 'differs', 'known meanwhile');
+  t.is(history.contentsOf({ id: 'other', position: held, isInherited: true }), 'checking');
+  t.is(history.contentsOf({ id: 'other', position: held, isInherited: false }), undefined);
   mustWait = false;
   await history.look();
   t.deepEqual(begun, [2]);

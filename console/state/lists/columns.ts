@@ -223,6 +223,8 @@ export function routerState(router: RouterView): Cell {
 
 export function routerSync(router: RouterView): Cell {
   if (router.inSync) return { text: `${glyphs.ok} in sync`, tone: 'ok' };
+  if (router.contents === 'differs') return { text: `${glyphs.bad} differs`, tone: 'bad' };
+  if (router.contents === 'checking') return { text: `${glyphs.info} checking`, tone: 'dim' };
   if (router.position === null) return { text: `${glyphs.info} empty`, tone: 'dim' };
   // The position of an offline router is unknown.
   return router.online

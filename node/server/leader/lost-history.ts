@@ -9,7 +9,8 @@
  * A router may be wrong, or lie. So each router is believed once a day, and none while another cluster of this name is
  * heard, because the router may belong to that one.
  */
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
 import { createTimeline } from '../../cluster/timeline.js';
@@ -17,13 +18,7 @@ import { encodeCommand } from '../../model/index.js';
 import type { Alarms } from '../alarms.js';
 import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
-import { RouterArrival, type RouterModelReader, type RouterService } from '../routers/index.js';
-
-/** A router whose contents do not fit this history. */
-export interface Witness {
-  readonly id: string;
-  readonly position: Position;
-}
+import { type Claim, RouterArrival, type RouterModelReader, type RouterService } from '../routers/index.js';
 
 export interface LostHistoryOptions {
   readonly clock: Clock;
@@ -39,7 +34,7 @@ export interface LostHistoryOptions {
   readonly mustWait: () => boolean;
 }
 
-const lookEveryMs = 1_000;
+const lookEveryMs = 500;
 /** After a start, others and their routers need a moment to be heard. */
 const firstLookMs = 5_000;
 /** A router that was believed is not believed again for this long. */
@@ -61,8 +56,6 @@ export class LostHistory {
   #startedAtMs = 0;
   #comparedAtMs = 0;
   #looking = false;
-  /** Routers whose hashes differed at the last comparison, and the timeline of that comparison. */
-  #found: { readonly timeline?: string; readonly routers: ReadonlySet<string> } = { routers: new Set() };
 
   constructor(options: LostHistoryOptions) {
     this.#options = options;
@@ -84,11 +77,15 @@ export class LostHistory {
     this.#arrival.end();
   }
 
-  /** Whether the router holds what this history never had. It is then not in sync, also while no new timeline may begin. */
-  differs(router: string, position: Position): boolean {
+  /** The reason why a router is not in sync whatever its position says, also while no new timeline may begin. */
+  contentsOf({ id, position, isInherited }: Claim): RouterView['contents'] {
     const held = this.#options.reader.position();
-    const { timeline, routers } = this.#found;
-    return (held !== null && isBeyond(position, held)) || (timeline === position.timeline.id && routers.has(router));
+    if (held === null) return undefined;
+    if (isBeyond(position, held)) return 'differs';
+    if (!comparable(position, held)) return undefined;
+    const verdict = this.#arrival.verdictOf(id, position.timeline.id);
+    if (verdict === 'differs') return verdict;
+    return verdict === 'open' && isInherited ? 'checking' : undefined;
   }
 
   async look(): Promise<void> {
@@ -96,14 +93,15 @@ export class LostHistory {
     const now = clock.monotonicMs();
     for (const [id, atMs] of this.#believedAtMs) if (now - atMs > believedMs) this.#believedAtMs.delete(id);
     if (this.#believedAtMs.size === 0) alarms.clear(alarm);
-    if (this.#looking || now - this.#startedAtMs < firstLookMs || mustWait()) return;
+    if (this.#looking) return;
+    const mayBegin = now - this.#startedAtMs >= firstLookMs && !mustWait();
     this.#looking = true;
     try {
-      const different = await this.#different(now);
-      if (this.#witnesses(different).length === 0) return;
+      if ((mayBegin && this.#isComparisonDue(now)) || this.#routersWith('checking').length > 0) await this.#compare();
+      if (!mayBegin || this.#witnesses().length === 0) return;
       // A deposed leader may itself be behind the routers without knowing it.
       await barrier();
-      const witnesses = this.#witnesses(different);
+      const witnesses = this.#witnesses();
       if (witnesses.length > 0 && this.#stopLooking !== undefined && !mustWait()) this.#begin(witnesses);
     } catch {
       // Without a quorum no timeline can begin; the next look tries again.
@@ -112,32 +110,27 @@ export class LostHistory {
     }
   }
 
-  #witnesses(different: ReadonlySet<string>): readonly Witness[] {
-    const { reader, routers } = this.#options;
-    const held = reader.position();
-    if (held === null) return [];
-    const witnesses: Witness[] = [];
-    for (const witness of routers()?.positions() ?? []) {
-      const { id, position } = witness;
-      const isNew = !this.#believedAtMs.has(id) && witnesses.length < witnessesMax;
-      if (isNew && (isBeyond(position, held) || different.has(id))) witnesses.push(witness);
-    }
-    return witnesses;
+  #routersWith(contents: RouterView['contents']): readonly Claim[] {
+    return [...(this.#options.routers()?.positions() ?? [])].filter((claim) => this.contentsOf(claim) === contents);
   }
 
-  /** Routers with other entities than this history had at the position that they name. */
-  async #different(now: number): Promise<ReadonlySet<string>> {
-    const sinceMs = now - this.#comparedAtMs;
-    if (sinceMs < compareEveryMs && sinceMs > compareForMs) return new Set();
-    if (sinceMs >= compareEveryMs) this.#comparedAtMs = now;
-    const timeline = this.#options.reader.position()?.timeline.id;
-    const { different, waitingFor } = await this.#arrival.look([]);
+  #witnesses(): readonly Claim[] {
+    return this.#routersWith('differs')
+      .filter(({ id }) => !this.#believedAtMs.has(id))
+      .slice(0, witnessesMax);
+  }
+
+  #isComparisonDue(now: number): boolean {
+    if (now - this.#comparedAtMs >= compareEveryMs) this.#comparedAtMs = now;
+    return now - this.#comparedAtMs <= compareForMs;
+  }
+
+  async #compare(): Promise<void> {
+    const { waitingFor } = await this.#arrival.look([]);
     if (waitingFor.length === 0) this.#arrival.end();
-    this.#found = { timeline, routers: new Set(different) };
-    return this.#found.routers;
   }
 
-  #begin(witnesses: readonly Witness[]): void {
+  #begin(witnesses: readonly Claim[]): void {
     const { replica, reader, clock } = this.#options;
     const held = reader.position();
     if (held === null) return;
@@ -150,7 +143,7 @@ export class LostHistory {
     });
   }
 
-  #tell(witnesses: readonly Witness[], held: Position, epoch: number): void {
+  #tell(witnesses: readonly Claim[], held: Position, epoch: number): void {
     const { alarms, events, log } = this.#options;
     const [first] = witnesses;
     if (first === undefined) return;

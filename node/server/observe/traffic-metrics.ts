@@ -137,7 +137,7 @@ export const routerMetrics: readonly Metric[] = [
     type: 'gauge',
     group: 'Routers and events',
     labels: ['state'],
-    help: 'Known routers: in-sync, behind, refused, away',
+    help: 'Known routers: in-sync, behind (on the leader also unchecked or different contents), refused, away',
     read: of(({ routers }) => (routers === undefined ? null : byLabel('state', { ...routers.states }))),
   },
   {

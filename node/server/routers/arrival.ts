@@ -73,6 +73,15 @@ export class RouterArrival {
     return this.#looking;
   }
 
+  /** The result for one router so far. `no-reports`: the router was asked five times, and has never sent a report. */
+  verdictOf(router: string, timeline: string): 'open' | 'same' | 'differs' | 'no-reports' {
+    if (timeline !== this.#timeline) return 'open';
+    if (this.#verified.has(router)) return 'same';
+    if (this.#different.has(router)) return 'differs';
+    const asked = this.#asked.get(router);
+    return asked?.answer === null && asked.waitMs === askAgainMaxMs ? 'no-reports' : 'open';
+  }
+
   /** Releases the copy of the model. */
   end(): void {
     this.#copy = null;

@@ -1,6 +1,5 @@
 /** The contract of the service for routers: what it needs to know of its controller, and what it tells it. */
 import type { NatsConnection } from '../../../messaging/connection.js';
-import type { Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -8,7 +7,7 @@ import type { EndpointList, ModelReport, RouterView } from '../../../messaging/s
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { RouterStates } from './presence.js';
+import type { Claim, RouterStates } from './presence.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
@@ -36,8 +35,8 @@ export interface RouterServiceOptions {
   readonly endpoints: () => EndpointList | null;
   /** Whether a controller has not been heard lately. Default: all are heard. */
   readonly isSilent?: (id: string) => boolean;
-  /** Whether a router is known to hold another model than its position says. Default: none does. */
-  readonly differs?: (router: string, position: Position) => boolean;
+  /** Judges a router's contents. Default: every position is believed. */
+  readonly contentsOf?: (claim: Claim) => RouterView['contents'];
   readonly publishEvent: (event: RouterServiceEvent) => void;
   readonly heartbeatMs?: number;
   readonly heartbeatsMissedMax?: number;
@@ -82,7 +81,7 @@ export interface RouterService {
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
   /** Positions of the online routers. */
-  positions(): Iterable<{ readonly id: string; readonly position: Position }>;
+  positions(): Iterable<Claim>;
   /** For the status of this controller. */
   presence(): { readonly online: number; readonly known: number };
   counters(): RouterServiceCounters;

@@ -9,5 +9,5 @@ export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-l
 export { knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
-export type { RouterStates } from './presence.js';
+export type { Claim, RouterStates } from './presence.js';
 export { createRouterService } from './service.js';

@@ -44,6 +44,8 @@ interface Seen {
   controller: string | null;
   scope: 'whole' | 'own';
   position: Position | null;
+  /** The first position that this controller heard from the router. */
+  first?: Position | null;
   endpoints: Position | null;
   refused: WireError | null;
   left: boolean;
@@ -81,8 +83,15 @@ export interface RouterStates {
 export interface Standing {
   readonly model: Position | null;
   readonly endpoints: Position | null;
-  /** Whether the router is known to hold something else than the model did at that position. */
-  readonly differs?: (router: string, position: Position) => boolean;
+  readonly contentsOf?: (claim: Claim) => RouterView['contents'];
+}
+
+/** The position that an online router names. */
+export interface Claim {
+  readonly id: string;
+  readonly position: Position;
+  /** The router was on this timeline before this controller first heard it, so it may hold changes that the cluster lost. */
+  readonly isInherited: boolean;
 }
 
 /** A router that has not taken the new history after this many heartbeats is told again. */
@@ -127,6 +136,7 @@ export class Presence {
   hello(hello: HelloRequest, refused: WireError | null, nowMs: number, model: Position | null = null): void {
     const seen = this.#hear(hello.router, nowMs, false);
     if (seen === null) return;
+    if (seen.first === undefined) seen.first = hello.position;
     if (seen.online && seen.incarnation !== hello.incarnation)
       seen.before = { incarnation: seen.incarnation, heard: 0 };
     Object.assign(seen, {
@@ -175,6 +185,7 @@ export class Presence {
     if (this.isTwin(heartbeat)) return twinSentence;
     const seen = this.#hear(heartbeat.router, nowMs, true);
     if (seen === null) return null;
+    if (seen.first === undefined) seen.first = heartbeat.position;
     const { before } = seen;
     if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
       before.heard += 1;
@@ -288,9 +299,11 @@ export class Presence {
   }
 
   /** Positions of the online routers, by their last heartbeat. */
-  *positions(): Generator<{ readonly id: string; readonly position: Position }> {
-    for (const { id, online, position } of this.#routers.values())
-      if (online && position !== null) yield { id, position };
+  *positions(): Generator<Claim> {
+    for (const seen of this.#routers.values()) {
+      const claim = claimOf(seen);
+      if (claim !== null) yield claim;
+    }
   }
 
   /**
@@ -310,7 +323,7 @@ export class Presence {
         protocolVersion: seen.protocolVersion,
         position: seen.position,
         endpointsIndex: seen.endpoints?.index ?? 0,
-        inSync: isInSync(seen, standing),
+        ...syncOf(seen, standing),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         connectedTo: seen.controller,
         scope: seen.scope,
@@ -393,16 +406,25 @@ export class Presence {
 
 const twinSentence = 'another process is connected under the same id';
 
-/** A router on another history holds another model, whatever its index. */
-function isInSync({ id, online, position, follows }: Seen, { model, differs }: Standing): boolean {
-  if (!online || position === null || (model !== null && !comparable(position, model))) return false;
-  return (follows || !isBehind(position, model)) && differs?.(id, position) !== true;
+function claimOf({ id, online, position, first }: Seen): Claim | null {
+  if (!online || position === null) return null;
+  return { id, position, isInherited: first?.timeline.id === position.timeline.id };
+}
+
+function syncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, 'inSync' | 'contents'> {
+  const claim = claimOf(seen);
+  if (claim === null) return { inSync: false };
+  const contents = contentsOf?.(claim);
+  if (contents !== undefined) return { inSync: false, contents };
+  // A router on another history holds another model, whatever its index.
+  if (model !== null && !comparable(claim.position, model)) return { inSync: false };
+  return { inSync: seen.follows || !isBehind(claim.position, model) };
 }
 
 function stateOf(seen: Seen, standing: Standing): keyof RouterStates {
   if (seen.refused !== null) return 'refused';
   if (!seen.online) return 'away';
-  return isInSync(seen, standing) ? 'in-sync' : 'behind';
+  return syncOf(seen, standing).inSync ? 'in-sync' : 'behind';
 }
 
 /** Binary search for the first id after `after`. */

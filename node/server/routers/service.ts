@@ -6,7 +6,6 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/connection.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -25,7 +24,7 @@ import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOp
 import { type HelloFacts, namesOthers, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { RouterMessages } from './messages.js';
-import { Presence, type RouterStates, type Standing } from './presence.js';
+import { type Claim, Presence, type RouterStates, type Standing } from './presence.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);
@@ -98,7 +97,7 @@ class NatsRouterService implements RouterService {
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
   }
 
-  positions(): Iterable<{ readonly id: string; readonly position: Position }> {
+  positions(): Iterable<Claim> {
     return this.#presence.positions();
   }
 
@@ -391,8 +390,8 @@ class NatsRouterService implements RouterService {
   }
 
   #standing(): Standing {
-    const { model, endpoints, differs } = this.#options;
-    return { model: model.position(), endpoints: endpoints()?.position ?? null, differs };
+    const { model, endpoints, contentsOf } = this.#options;
+    return { model: model.position(), endpoints: endpoints()?.position ?? null, contentsOf };
   }
 
   #helloIn(message: Msg): HelloRequest {

@@ -125,7 +125,7 @@ function columns(out: Output): readonly Column<RouterView>[] {
 /** The position of an offline router is unknown. */
 function syncOf(row: RouterView): string {
   if (row.inSync) return 'in sync';
-  return row.online ? 'behind' : 'unknown';
+  return row.online ? (row.contents ?? 'behind') : 'unknown';
 }
 
 function stateOf(row: RouterView): string {
