@@ -144,7 +144,7 @@ export const raftLayouts = {
 
 export type RaftMessageKind = keyof typeof raftLayouts;
 
-/** Fields that a later version added: who builds messages as the first version did need not name them. */
+/** Fields that a later version added. They are optional, so code written for the first version still compiles. */
 type AddedType = 'mark' | 'pasts' | 'owed';
 type FieldsOf<L extends Layout> = {
   readonly [F in L[number] as F[1] extends AddedType ? never : F[0]]: FieldTypes[F[1]];

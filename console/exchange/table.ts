@@ -231,7 +231,7 @@ class Table {
   }
 }
 
-/** What spreadsheets call their last row. A router may have that name, too. */
+/** Usual names of a spreadsheet's row of totals. A router may have such a name, too. */
 const sumName = /^(grand |sub)?(totals?|sum|summe|gesamt)$/i;
 
 const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);

@@ -190,7 +190,7 @@ export function OperationScreen({ state, id }: { readonly state: State; readonly
   return <TextScreen state={state} lines={watchingLines(state, id, [])} />;
 }
 
-/** Of a restore: the key that lists the entities it would change, or the list. */
+/** For a restore: the key that lists the entities it would change, or the list. */
 function entityLines(state: State, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
   if (plan.entities === undefined || plan.entities.length === 0) return [];
   const key = keyFor(state.keymap, 'entities');

@@ -63,7 +63,7 @@ export interface MemberRow {
   /** The leader's replication state for this member; null for the leader itself and while there is no leader. */
   readonly progress: ProgressView | null;
   readonly leads: boolean;
-  /** Its last status claims leadership in a past term: another controller leads now. */
+  /** The member's last status claims leadership in a past term: another controller leads now. */
   readonly led: boolean;
   /** Milliseconds since its last status. */
   readonly ageMs: number | null;

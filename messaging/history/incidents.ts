@@ -1,9 +1,9 @@
 /**
- * Groups events into incidents: what began together or soon after each other, until all of it has ended. Pure, so that the
- * console, the command line and the support bundle tell the same story.
+ * Groups events into incidents: troubles that began close together, until all of them have ended. Pure, so that the console,
+ * the command line and the support bundle tell the same story.
  *
- * Each event opens or closes *troubles*: no leader, a member that is away, an alarm, a failed operation. A trouble belongs to the
- * incident in which something happened shortly before, or else begins a new one.
+ * Each event opens or closes *troubles*: no leader, a member that is away, an alarm, a failed operation. A trouble belongs
+ * to the incident in which something happened shortly before, or else begins a new one.
  */
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../schemas/events.js';
 import { formatDuration, listed } from '../words.js';
@@ -14,7 +14,7 @@ export interface Incident {
   readonly id: string;
   /** `leader lost`, `ctrl2 away`, … */
   readonly title: string;
-  /** What led to what, in words. */
+  /** The chain of causes, in words. */
   readonly cause: string;
   /** Milliseconds since 1970. */
   readonly startedAt: number;
@@ -37,7 +37,7 @@ interface Trouble {
   readonly weight: number;
   readonly startedAt: number;
   endedAt: number | null;
-  /** Who, and what they did: names with the same words are told in one breath. */
+  /** Subjects and their predicates. Subjects with the same predicate share a sentence. */
   readonly told: (readonly [subject: string, words: string])[];
 }
 
@@ -62,7 +62,7 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
 
 class Groups {
   readonly all: Group[] = [];
-  /** When controllers were stopped by somebody, so that their absence has a reason. */
+  /** Times of orderly stops, which explain a controller's absence. */
   readonly stoppedAt = new Map<string, number>();
 
   open(event: QuorateEvent, at: number, given: Omit<Trouble, 'endedAt'>): Trouble {

@@ -1,4 +1,4 @@
-/** Kinds of events, as an operator asks for them: what happened to leadership, to members, to operations, … */
+/** Kinds of events by which an operator filters: leadership, members, operations, … */
 import type { QuorateEvent } from '../schemas/events.js';
 
 export const historyKinds = ['alert', 'election', 'member', 'operation', 'router', 'model'] as const;

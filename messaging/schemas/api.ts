@@ -237,7 +237,7 @@ export const apiVerbs = {
     since: 3,
     params: undoParameters,
     result: z.object({
-      /** All that was changed; empty if everything was as before the change already. */
+      /** Counts of the changes; empty if nothing had to change. */
       counts: z.array(changeCountSchema),
       position: positionSchema,
     }),

@@ -4,7 +4,7 @@ import { wireErrorSchema } from '../errors.js';
 import { positionSchema } from '../position.js';
 import { entityIdSchema, entityKindSchema, entitySchema } from './model.js';
 
-/** What an operator decides about an entity. */
+/** The fields of an entity that an operator sets. */
 export const contentSchema = entitySchema.pick({ name: true, tags: true, spec: true });
 export type Content = z.infer<typeof contentSchema>;
 
@@ -16,7 +16,7 @@ export const changeCountSchema = z.object({
 });
 export type ChangeCount = z.infer<typeof changeCountSchema>;
 
-/** What one command changed. If it changed several entities, this describes the last of them. */
+/** The change made by one command. If it changed several entities, this describes the last of them. */
 export const pastChangeSchema = z.object({
   position: positionSchema,
   /** Id of the request. A command that makes several changes numbers them: `ID`, `ID-2`, `ID-3`. */
@@ -30,7 +30,7 @@ export const pastChangeSchema = z.object({
   entity: entitySchema,
   /** The entity before the change; null if there was none, absent if that is no longer known. */
   before: contentSchema.nullable().optional(),
-  /** All that the command changed, or the one change where the history of one entity was asked for. */
+  /** Counts of all changes of the command; in the history of one entity, only of that entity's change. */
   counts: z.array(changeCountSchema),
 });
 export type PastChange = z.infer<typeof pastChangeSchema>;
@@ -39,7 +39,7 @@ export type PastChange = z.infer<typeof pastChangeSchema>;
 export const changeNameSchema = z.string().min(4).max(128);
 
 export const undoStepSchema = z.object({
-  /** What the undo does to the entity. */
+  /** The undo's effect on the entity. */
   type: changeCountSchema.shape.type,
   kind: entityKindSchema,
   id: entityIdSchema,
@@ -53,7 +53,7 @@ export const undoObstacleSchema = z.object({
   kind: entityKindSchema,
   id: entityIdSchema,
   error: wireErrorSchema,
-  /** The last change of the entity, if that is why: somebody has changed it since. */
+  /** The later change of the entity, if that is the conflict. */
   later: pastChangeSchema.optional(),
 });
 export type UndoObstacle = z.infer<typeof undoObstacleSchema>;
@@ -61,7 +61,7 @@ export type UndoObstacle = z.infer<typeof undoObstacleSchema>;
 export const undoPlanSchema = z.object({
   /** The change that is undone. */
   change: pastChangeSchema,
-  /** All that the undo would change. */
+  /** Counts of the changes that the undo would make. */
   counts: z.array(changeCountSchema),
   /** The first of the entities that would change. */
   steps: z.array(undoStepSchema),

@@ -19,9 +19,9 @@ export const historyParamsSchema = z.object({
       /** The last event that is not a change of the model. */
       event: z
         .object({
-          /** Its `timestamp`, in milliseconds since 1970. */
+          /** The event's `timestamp`, in milliseconds since 1970. */
           at: timeSchema,
-          /** Its `event_id`. */
+          /** The event's `event_id`. */
           id: z.string().max(256),
         })
         .optional(),

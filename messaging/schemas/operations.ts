@@ -193,7 +193,7 @@ export const operationPlanSchema = z.object({
   mayRun: z.boolean(),
   /** Text to type as confirmation, such as the controller's id. */
   confirmation: z.string(),
-  /** Of a restore: the first of the entities that it would create (restore), update or delete. */
+  /** For a restore: the first of the entities that it would create (restore), update or delete. */
   entities: z
     .array(z.object({ type: z.enum(['created', 'updated', 'deleted']), kind: z.string(), name: z.string() }))
     .optional(),

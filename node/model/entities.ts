@@ -15,7 +15,7 @@ export type EntityChange =
       readonly ok: true;
       readonly type: 'created' | 'updated' | 'deleted' | 'unchanged';
       readonly entity: Entity;
-      /** Of an update: see `ChangeRow`. */
+      /** Only for an update: see `ChangeRow`. */
       readonly replaced?: EntityPatch;
     }
   | { readonly ok: false; readonly code: string; readonly message: string };
@@ -115,7 +115,7 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
   return { ok: true, type: 'updated', entity, replaced: replacedBy(patch, before) };
 }
 
-/** The patch that leads back: what each field that `patch` names was before. */
+/** The inverse patch: the earlier value of each field that `patch` names. */
 function replacedBy(patch: EntityPatch, before: Entity): EntityPatch {
   return {
     ...(patch.name === undefined ? {} : { name: before.name }),

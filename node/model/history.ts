@@ -1,11 +1,11 @@
 /**
- * What the journal tells about the past of entities: what a change replaced, and which changes were made by one command.
- * The journal is bounded (`journalIndexesMax`), so the past of an entity may begin in the middle.
+ * Reads the past of entities from the journal: the values that a change replaced, and the changes made by one command. The
+ * journal is bounded (`journalIndexesMax`), so the past of an entity may begin in the middle.
  */
 import type { Entity, EntityPatch } from '../../messaging/index.js';
 import type { ChangeRow } from './store.js';
 
-/** What an operator decides about an entity. Versions and times are the state machine's. */
+/** The fields of an entity that an operator sets. The state machine sets versions and times. */
 export type Content = Pick<Entity, 'name' | 'tags' | 'spec'>;
 
 export function contentOf({ name, tags, spec }: Entity): Content {
@@ -13,8 +13,8 @@ export function contentOf({ name, tags, spec }: Entity): Content {
 }
 
 /**
- * What the entity was before the change: null where there was none, undefined where it is not known. That is so for updates
- * made before the feature `model-undo`, if `earlier`, the entity's change before this one, is not given.
+ * The entity before the change; null if it did not exist. Undefined (unknown) for an update from before the feature
+ * `model-undo`, unless `earlier` gives the entity's previous change.
  */
 export function contentBefore({ type, entity, replaced }: ChangeRow, earlier?: ChangeRow): Content | null | undefined {
   switch (type) {

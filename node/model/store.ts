@@ -56,7 +56,7 @@ export interface ChangeRow {
   readonly by: string;
   readonly at: number;
   /**
-   * Of an update: the patch that leads back, which holds the earlier values of the fields that the update named. Absent from
+   * For an update: the inverse patch, which holds the earlier values of the fields that the update named. Absent from
    * updates made before the feature `model-undo`.
    */
   readonly replaced?: EntityPatch;
@@ -176,7 +176,7 @@ export interface ModelStore extends EntityStore {
   transaction<Result>(work: () => Result): Result;
 }
 
-/** Lower case for A-Z only, as SQLite's `lower`: what `filter` compares by. */
+/** Lower case for A-Z only, like SQLite's `lower`, which `filter` uses. */
 export function asciiLowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

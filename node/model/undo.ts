@@ -8,7 +8,7 @@ import type { EntityCommand, Stamp } from './commands.js';
 import { type Content, contentAfter, contentBefore, contentOf } from './history.js';
 import type { ChangeRow } from './store.js';
 
-/** What one command did to one entity; several changes of the same entity count as one. */
+/** The net effect of one command on one entity; several changes of the same entity count as one. */
 export interface NetChange {
   readonly kind: string;
   readonly id: string;

@@ -1,13 +1,11 @@
-/**
- * Elections (dissertation, chapter 3.4, and sections 4.2.3 and 9.6): pre-vote, vote, and what each does to a member.
- */
+/** Elections: pre-vote and vote (dissertation, sections 3.4, 4.2.3 and 9.6). */
 import { askPasts, isLater, knowsItsPast, pastsOf } from './past.js';
 import { jointVote } from './quorum.js';
 import { beginTerm } from './replication.js';
 import type { MemberState } from './state.js';
 import type { Index, NodeId, PreVote, PreVoteReply, Role, Term, Vote, VoteReply } from './types.js';
 
-/** One tick of somebody who does not lead. */
+/** Advances the election timer of a follower or candidate. */
 export function tickElection(s: MemberState): void {
   s.electionElapsed++;
   if (s.electionElapsed === s.limits.electionTimeoutTicks) answerHeldPreVote(s);
@@ -15,17 +13,17 @@ export function tickElection(s: MemberState): void {
   s.electionElapsed = 0;
   if (s.electable) campaign(s);
   else if (s.role === 'follower') {
-    // It cannot do anything about a leader that is gone, but it should not send proposals there any more.
+    // This member cannot campaign, but it should stop forwarding proposals to a silent leader.
     s.setLeader(undefined);
     askPasts(s);
   }
 }
 
-/** Asks first whether it could win (pre-vote), so that a member that was cut off does not disturb a working cluster. */
+/** Begins with a pre-vote, so that a member that was cut off does not disturb a working cluster. */
 export function campaign(s: MemberState): void {
   if (s.role === 'leader' || !s.electable) return;
   s.becomePreCandidate();
-  // Nothing is promised by a pre-vote, so one's own needs no disk.
+  // A pre-vote promises nothing, so the member's own counts without a write to disk.
   s.votes.set(s.id, true);
   const { lastIndex, lastTerm } = s.log;
   const hint = { ...commitHint(s), ...pastsOf(s) };
@@ -43,14 +41,14 @@ function campaignForReal(s: MemberState, transfer: boolean): void {
 
 /** The leader wants us to take over (section 3.10): at once, without a pre-vote. */
 export function handleTimeoutNow(s: MemberState): void {
-  // Without a pre-vote nobody has said whether its disk went back, and it may have voted in the next term before.
+  // A transfer skips the pre-vote, which would reveal a disk that went back: this member may have voted in that term.
   if (s.role === 'leader' || !s.hasRoom || !knowsItsPast(s)) return;
   if (s.electable) campaignForReal(s, true);
-  // A leader that hands over because it is removed has just told us so, and we have hardly applied it yet.
+  // A removed leader hands over at once, probably before this member has applied the removal.
   else s.campaignOwedIn = s.term;
 }
 
-/** Something was applied that may have been in the way. */
+/** Begins a postponed transfer, once the change of membership that blocked it is applied. */
 export function campaignIfOwed(s: MemberState): void {
   if (s.campaignOwedIn === s.term && s.role === 'follower' && s.electable) campaignForReal(s, true);
 }
@@ -62,8 +60,8 @@ export function ownVotePersisted(s: MemberState): void {
 }
 
 /**
- * Sections 4.2.3 and 6.4.1: who has heard of a living leader within the shortest election timeout neither helps to replace it nor
- * lets its own term be raised for that. A leader counts as alive to itself: it steps down by itself when it loses its quorum.
+ * Sections 4.2.3 and 6.4.1: a member that heard its leader within the shortest election timeout ignores requests for votes,
+ * and keeps its term. The leader ignores them too; it steps down by itself when it loses its quorum.
  */
 export function heldOffByLease(s: MemberState, message: PreVote | Vote): boolean {
   if (message.type === 'vote' && message.transfer) return false;
@@ -71,9 +69,9 @@ export function heldOffByLease(s: MemberState, message: PreVote | Vote): boolean
 }
 
 /**
- * Followers lose a leader within a few milliseconds of each other, and the first to ask may find the others' leases about to
- * end. Without an answer it would ask again only an election timeout later, so the question is kept until the lease ends; a
- * word from the leader throws it away. A pre-vote promises nothing, so that it may come late.
+ * Keeps a pre-vote until the lease ends; a message from the leader discards it. Followers time out within milliseconds of
+ * each other, so the first candidate often finds the others' leases about to end, and would lose a whole election timeout. A
+ * late answer is safe, because a pre-vote promises nothing.
  */
 export function holdPreVote(s: MemberState, message: PreVote): void {
   if (s.role === 'follower') s.heldPreVote = message;
@@ -86,35 +84,35 @@ function answerHeldPreVote(s: MemberState): void {
 }
 
 /**
- * Two that ask at the same time would grant each other's wish, and split the votes of the election that follows. The one with
- * the lower id insists, if their logs are equal, and only while it may still hope for an answer: were it never to get one
- * (links may fail in one direction), it must not keep the other from leading.
+ * Breaks the tie between simultaneous pre-candidates with equal logs, which would otherwise split the vote: the lower id
+ * refuses the higher one. It does so for one heartbeat interval only, because a link may fail in one direction, and a member
+ * that gets no answers must not block the other.
  */
 function insists(s: MemberState, { from, lastIndex, lastTerm }: PreVote): boolean {
   const hopes = s.role === 'preCandidate' && s.electionElapsed < s.limits.heartbeatTicks;
   return hopes && s.id < from && lastIndex === s.log.lastIndex && lastTerm === s.log.lastTerm;
 }
 
-/** `message.term` is later than ours: it would begin that term. */
+/** `message.term` is the term that the candidate would begin. */
 export function handlePreVote(s: MemberState, message: PreVote): void {
-  // A request for our own term comes from one who has missed that the term has begun; it must not be encouraged.
+  // A candidate that asks for our own term has missed its beginning.
   const granted =
     message.term > s.term &&
     holdsAllPromised(s, message) &&
-    // The vote that it asks about could not be given.
+    // With a full disk, the real vote could not be stored.
     s.writable.log &&
     !insists(s, message);
   learnCommit(s, message);
   answerPreVote(s, message, granted);
 }
 
-/** By the log that is here, and by the one that was: with less than it had, this member could judge nobody. */
+/** Whether the candidate's log is as up to date as this member's, including any entries that this member has lost. */
 function holdsAllPromised(s: MemberState, { lastIndex, lastTerm }: PreVote | Vote): boolean {
   const isLost = s.debt !== undefined && isLater(s.debt, { term: lastTerm, index: lastIndex });
   return !isLost && s.log.isUpToDate(lastIndex, lastTerm) && knowsItsPast(s);
 }
 
-/** Granted: with the term that was asked for, as the candidate is still in the one before. */
+/** A grant names the requested term, because the candidate is still in the previous one. */
 export function answerPreVote(s: MemberState, { from: to, term }: PreVote, granted: boolean): void {
   s.send({ type: 'preVoteReply', to, granted, term: granted ? term : s.term, ...commitHint(s), ...pastsOf(s) });
 }
@@ -144,8 +142,8 @@ function commitHint({ log }: MemberState): { readonly commit: Index; readonly co
 }
 
 /**
- * Somebody knows more to be committed than we do; where our log holds that very entry, it is committed here too. Without
- * this a cluster could stop for ever: after a leader that is no voter any more has fallen silent, only it knows that.
+ * Takes a higher commit index from a vote message, if our log holds that entry. A leader that removed itself may be the only
+ * member that knows of the commit, and the cluster would otherwise stop for ever.
  */
 export function learnCommit(
   s: MemberState,
@@ -153,7 +151,7 @@ export function learnCommit(
 ): void {
   if (s.lead || commit <= s.log.commit || !s.log.matches(commit, commitTerm)) return;
   s.log.commitTo(commit);
-  // A change of membership may be among it, and then this campaign was by the wrong configuration.
+  // The committed entries may change the membership, so that this campaign counts the wrong voters.
   if (s.role !== 'follower' && !s.electable) s.becomeFollower(s.term, undefined);
 }
 
@@ -175,13 +173,13 @@ export function handleVoteReply(s: MemberState, message: VoteReply): void {
   decideVote(s);
 }
 
-/** Asked afresh, as what was learned meanwhile may have ended the campaign. */
+/** Reads the role again, because `learnCommit` may have ended the campaign. */
 function isCampaigning(s: MemberState, as: Role): boolean {
   return s.role === as;
 }
 
 function recordVote(s: MemberState, from: NodeId, granted: boolean): void {
-  // The first answer of each counts; a repeated message changes nothing.
+  // The first answer of each voter counts; a repeated message changes nothing.
   if (!s.votes.has(from)) s.votes.set(from, granted);
 }
 

@@ -1,11 +1,14 @@
-/** What a follower does with what its leader sends (figure 2, AppendEntries; dissertation, chapter 5 for snapshots). */
+/**
+ * A follower's handling of appends, heartbeats and snapshots (figure 2, AppendEntries; dissertation, chapter 5 for
+ * snapshots).
+ */
 import { invariant } from './invariant.js';
 import { adoptConfiguration } from './membership.js';
 import { hearOwed, mayPromiseTo } from './past.js';
 import type { MemberState } from './state.js';
 import type { Append, Entry, Heartbeat, Index, NodeId, SnapshotMeta, SnapshotOffer } from './types.js';
 
-/** Somebody leads our term. A candidate gives way; a follower's patience begins anew. */
+/** Accepts the leader of our term: a candidate steps down, and the election timer starts again. */
 export function followLeader(s: MemberState, leader: NodeId): void {
   if (s.role !== 'follower') s.becomeFollower(s.term, leader);
   s.setLeader(leader);
@@ -17,7 +20,7 @@ export function handleAppend(s: MemberState, message: Append): void {
   const { log } = s;
   const { from: to, prevIndex, prevTerm } = message;
   const entries = storable(s, message);
-  // As if it had been lost on the way: the leader sends it again, until it can be stored.
+  // Drop the append; the leader repeats it until the disk has room.
   if (entries === undefined) return;
   if (prevIndex < log.commit) {
     acceptPastCommit(s, { ...message, entries });
@@ -31,14 +34,14 @@ export function handleAppend(s: MemberState, message: Append): void {
   }
   const hintIndex = log.lastNotAfter(Math.min(prevIndex, log.lastIndex), prevTerm);
   const hintTerm = log.term(hintIndex) ?? 0;
-  // What was lost may have been acknowledged to this very leader, who would take a refusal of that for an old one.
+  // Index 0 reports lost entries. The leader would ignore a plain rejection of entries that were acknowledged before.
   const index = s.debt === undefined ? prevIndex : 0;
   s.send({ type: 'appendReply', to, rejected: true, index, hintIndex, hintTerm });
 }
 
 /**
- * What of an append this member takes: with a full disk nothing that is new to it. But where only the model has no room, a new
- * leader gets what it needs to begin its term (without that it answers no reads), and no command of that term.
+ * The entries of an append that this member can store. With a full log it takes no new entry. If only the model is full, it
+ * takes entries up to the first one of a new leader's term, because that leader answers no reads until it is committed.
  */
 function storable(s: MemberState, message: Append): readonly Entry[] | undefined {
   const { entries, term } = message;
@@ -52,7 +55,7 @@ function holdsAll({ log }: MemberState, { prevIndex, prevTerm, entries }: Append
   return log.matches(prevIndex, prevTerm) && entries.every(({ index, term }) => log.matches(index, term));
 }
 
-/** What is committed agrees with every leader's log: there is nothing to compare, and only what follows is of use. */
+/** Handles an append that begins below the commit index. Committed entries match every leader's log, so they are skipped. */
 function acceptPastCommit(s: MemberState, message: Append): void {
   const { log } = s;
   const known = log.commit;
@@ -75,7 +78,7 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
   else heartbeatInDebt(s, message);
   const full = s.hasRoom ? undefined : true;
   const isDoubtful = s.isDoubtful ? true : undefined;
-  // Whoever has forgotten its votes cannot confirm that this leader still leads.
+  // A member that has forgotten its votes cannot confirm that this leader still leads.
   const confirmed = isDoubtful ? undefined : readContext;
   s.send({
     ...{ type: 'heartbeatReply', to },
@@ -86,8 +89,8 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
 }
 
 /**
- * The leader believes that this member holds what it has lost, and has no reason to send it again before it is told. What it
- * says to be committed is not taken: the log here may be of another leader from before that on.
+ * Tells the leader that acknowledged entries were lost, so that it sends them again. The heartbeat's commit index is not
+ * taken, because the entries here may come from an earlier leader.
  */
 function heartbeatInDebt(s: MemberState, { from: to, commit }: Heartbeat): void {
   const { lastIndex: hintIndex, lastTerm: hintTerm } = s.log;
@@ -95,7 +98,7 @@ function heartbeatInDebt(s: MemberState, { from: to, commit }: Heartbeat): void 
   s.settleDebt();
 }
 
-/** The leader cannot help us from its log. The data is fetched outside; `installSnapshot` follows when it is here. */
+/** The leader has compacted the entries that we need. The caller fetches the snapshot, and then calls `installSnapshot`. */
 export function handleSnapshotOffer(s: MemberState, message: SnapshotOffer): void {
   if (message.index <= s.log.commit) {
     accept(s, message.from, s.log.commit);
@@ -105,8 +108,8 @@ export function handleSnapshotOffer(s: MemberState, message: SnapshotOffer): voi
 }
 
 /**
- * A staged snapshot holds only committed state, so it is good whoever leads now. False when it brings nothing: an older one
- * would take back what is committed here, and one that the log already reaches is cheaper had from the log.
+ * Installs a staged snapshot. It holds only committed state, so it is valid under any leader. Returns false if it is older
+ * than the commit index, or if the log already holds its last entry.
  */
 export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
   const { log } = s;
@@ -116,9 +119,9 @@ export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
     if (s.leader !== undefined) accept(s, s.leader, meta.index);
     return false;
   }
-  // Whoever gave it may have been in a later term by then. The log may not reach a term that this member has not entered.
+  // The snapshot may be of a later term, and the log must not be ahead of the member's term.
   if (meta.term > s.term) s.becomeFollower(meta.term, undefined);
-  // A campaign was for the log that is being replaced.
+  // A running campaign advertised the log that is being replaced.
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
   log.restore(meta);
   // Changes that were handed out before are part of the snapshot.
@@ -129,8 +132,8 @@ export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
 }
 
 /**
- * Says what is held. A doubtful member may promise nothing: it refuses with a hint, and is sent what comes after that, while
- * its leader, of whatever version, counts nothing as acknowledged.
+ * Acknowledges entries up to `index`. A doubtful member must promise nothing, so it sends a rejection with a hint instead: a
+ * leader of any version then sends the next entries, and counts none as acknowledged.
  */
 function accept(s: MemberState, to: NodeId, index: Index): void {
   s.settleDebt();

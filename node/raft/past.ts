@@ -1,20 +1,20 @@
 /**
- * A member that lost part of its past: its disk is an older copy, or was emptied, or two run from one disk. It no longer
- * holds what it has promised, and may not know it. The others do: each remembers of every member the newest life that spoke
- * and the last thing that was promised, and says so with heartbeats and elections. Who hears of more than it holds is
- * *doubtful*: it owes what nobody can name yet (`unknownDebt`), so it neither votes nor acknowledges.
+ * Detects and repairs a member that lost part of its past: its disk is an older copy or was emptied, or two processes run
+ * from it. Each member records the newest life and the last promise of every other member, and sends that record with
+ * heartbeats and votes. A member that hears of a promise beyond its own disk is *doubtful*: its debt is unknown
+ * (`unknownDebt`), so it neither votes nor acknowledges.
  *
- * Two things name that debt, which is then settled like any other (docs/raft.md has the argument):
- *  - a leader appends an entry and has it committed without that member: whoever holds that entry holds all that was ever
- *    acknowledged, and nobody can win an election any more with a vote that was forgotten;
- *  - without a leader, all other members say where their logs end: the best of them is at least as good as what was lost.
+ * The debt becomes known in one of two ways, and is then settled like any other (docs/raft.md has the argument):
+ * - A leader commits a new entry without that member. A log with this entry holds everything that was ever acknowledged, and
+ *   forgotten votes can no longer elect a leader.
+ * - Without a leader, all other members report the ends of their logs. The most up-to-date one covers the lost entries.
  */
 import { isVoter, membersOf } from './configuration.js';
 import type { Progress } from './progress.js';
 import type { MemberState } from './state.js';
 import type { Heartbeat, Index, KnownPast, LogDebt, Message, NodeId, PreVote, Term } from './types.js';
 
-/** What was lost is not known. No log is as good as this, so nothing settles it but a leader that names it. */
+/** The debt of a doubtful member. No log reaches it, so only `nameDebt` ends it. */
 export const unknownDebt: LogDebt = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
 
 export function isUnknown(debt: LogDebt | undefined): boolean {
@@ -31,7 +31,7 @@ export function lastPromising({ life, before, isSilent }: KnownPast): number {
   return isSilent ? before : life;
 }
 
-/** What this message says to be durable at its sender; undefined when it promises nothing. */
+/** The term and index that a message promises to be durable at its sender; undefined if it promises nothing. */
 export function promiseOf(message: { readonly type: string; readonly term: Term }): Promised | undefined {
   const { type, term, granted, rejected, index } = message as Partial<Message> & {
     readonly type: string;
@@ -45,8 +45,8 @@ export function promiseOf(message: { readonly type: string; readonly term: Term 
 }
 
 /**
- * Notes who speaks, and what it promises. False for a message of an earlier life: what that one acknowledged may be lost, so
- * it must not count any more.
+ * Records the sender's life and promise. Returns false for a message of an earlier life, whose acknowledgements may be lost
+ * and must not count.
  */
 export function noteSpeaker(s: MemberState, message: Message): boolean {
   const { from: id, life } = message;
@@ -57,8 +57,8 @@ export function noteSpeaker(s: MemberState, message: Message): boolean {
 }
 
 /**
- * A life that ended before it promised anything hides no earlier one: a member that went back may start several times before
- * it is told.
+ * Merges a record into the known one. A life without promises does not replace the last life with promises, because a member
+ * that went back may start several times before it finds out.
  */
 function remember(s: MemberState, past: KnownPast): void {
   const known = s.pasts.get(past.id) ?? nothingOf(past.id);
@@ -74,15 +74,15 @@ function remember(s: MemberState, past: KnownPast): void {
 }
 
 /**
- * A member that starts asks all others what they remember, by a question that raises nobody's term. It promises nothing to
- * anybody who has not said it, and gives no vote before all have, or have had the time of an election to do so. Without a
- * leader, whoever may not campaign asks again: the question also says where its log ends.
+ * Asks all other members for their records. The question is a pre-vote, which raises no term and also reports the end of
+ * this log. A member asks at its start, and again whenever it has no leader and may not campaign. It acknowledges nothing to
+ * a member that has not answered, and votes only after all voters have answered or an election timeout has passed.
  */
 export function askPasts(s: MemberState): void {
   if (s.life === undefined || s.removed) return;
   const { lastIndex, lastTerm, commit } = s.log;
   const hint = { lastIndex, lastTerm, commit, commitTerm: s.log.term(commit) ?? 0, ...pastsOf(s) };
-  // A blank member cannot tell yet which of those that it hears of belong to its cluster, and which to one before a recovery.
+  // A blank member cannot yet tell its cluster's members from those of the cluster before a recovery.
   if (s.configuration.voters.length === 0) return;
   for (const to of othersHeardOf(s)) s.send({ type: 'preVote', to, term: s.term + 1, ...hint });
 }
@@ -93,11 +93,11 @@ export function mayPromiseTo(s: MemberState, id: NodeId): boolean {
 
 export function knowsItsPast(s: MemberState): boolean {
   if (s.life === undefined || s.now >= s.limits.electionTimeoutTicks) return true;
-  // Before the configuration is applied nobody can tell who all are.
+  // The voters are unknown until a configuration is applied.
   return s.configuration.voters.length > 0 && s.otherVoters.every((id) => mayPromiseTo(s, id));
 }
 
-/** What the sender remembers of the members, this one among them. */
+/** Takes the sender's records of promises, and compares the record of this member with its disk. */
 export function hearPasts(s: MemberState, message: Message): void {
   const { type, from } = message;
   if (s.life === undefined) return;
@@ -108,7 +108,7 @@ export function hearPasts(s: MemberState, message: Message): void {
     else remember(s, past);
   }
   if (type === 'preVote') noteEnd(s, message);
-  // A leader that counts on more than there is says the same, whatever version it is of.
+  // A commit index beyond this log also proves a loss, and leaders of every version send one.
   if (type === 'heartbeat' && message.commit > Math.max(s.log.lastIndex, s.debt?.index ?? 0)) doubt(s);
 }
 
@@ -117,21 +117,21 @@ function compareWithOwn(s: MemberState, past: KnownPast): void {
   if (past.life > life) s.outbox.supersededBy = Math.max(past.life, s.outbox.supersededBy ?? 0);
   const lived = past.life === life ? past.before : lastPromising(past);
   if (s.hasAnswered || (lived <= continues && !isLater(past, standing))) return;
-  // Said once, it is known: it must not raise doubts again when it is settled.
+  // Adopt the record, so that it does not raise the same doubt again after the debt is settled.
   s.continues = Math.max(continues, lived);
   s.stand({ term: past.term, index: past.index });
   doubt(s);
 }
 
 /**
- * Somebody without a leader says where its log ends. Once all others have, none of them still leads a term in which a forgotten
- * acknowledgement could count. But some may have stored an entry since they spoke, so all are asked again, in a new term: the
- * best of these ends is what is owed. An answer shows by what it remembers of this member that it came after the question.
+ * Collects the ends of the others' logs, in two rounds. After the first, none of them still leads a term in which a
+ * forgotten acknowledgement could count. Some may have stored an entry since they answered, so all are asked again in a new
+ * term, and the most up-to-date end becomes the debt. An answer's record of this member proves which round it belongs to.
  */
 function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }: PreVote): void {
   const known = pasts.find(({ id, life }) => id === s.id && life === s.life);
   if (known === undefined || known.term < s.askedAgainIn) return;
-  // Who has nothing left does not know who the others are, and cannot tell when all have spoken: only a leader can help it.
+  // An emptied member does not know the others, so only a leader can name its debt.
   if (!s.isDoubtful || s.leader !== undefined || !isVoter(s.configuration, s.id)) return;
   s.ends.set(from, { term: term - 1, last: { term: lastTerm, index: lastIndex } });
   if (missingEnds(s).length > 0) return;
@@ -153,16 +153,15 @@ function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }
   nameDebt(s, last);
 }
 
-/** Who has not said yet where its log ends. */
+/** Members that have not reported the end of their log yet. */
 export function missingEnds(s: MemberState): readonly NodeId[] {
   return othersHeardOf(s).filter((id) => !s.ends.has(id));
 }
 
 /**
- * All others that this member or anybody that it hears knows to be members. Its own configuration alone would not do: after a
- * start that may be an old one, or none, until the log is applied again. Only its own configuration, once applied, takes one
- * away. Others that have applied a removal cannot vouch for it: the removed leader may have committed entries behind its removal
- * with an acknowledgement of this member, by the configuration from before.
+ * The other members in this member's configuration or in any record that it has heard. The configuration alone may be old or
+ * empty after a start. A member is left out only when its removal is applied here: a removed leader may have committed
+ * entries after its removal, with this member's acknowledgement and by the old configuration.
  */
 function othersHeardOf({ id: own, configuration, pasts }: MemberState): readonly NodeId[] {
   const members = new Set([...membersOf(configuration), ...pasts.keys()]);
@@ -183,11 +182,11 @@ function doubt(s: MemberState): void {
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
 }
 
-/** What is remembered here of all members, and of a leader what it has itself on disk, as it counts that. */
+/** The records to send. A leader adds its own durable position, because it counts that as an acknowledgement. */
 export function pastsOf(s: MemberState): { readonly pasts?: readonly KnownPast[] } {
   const { life, lead, standing, askedAgainIn } = s;
   if (life === undefined) return {};
-  // Also of whom nothing is known: a member with an older configuration learns of all that there are.
+  // Empty records are sent too, so that a member with an older configuration learns of all members.
   const pasts = othersHeardOf(s).map((id) => s.pasts.get(id) ?? nothingOf(id));
   if (lead !== undefined) pasts.push({ id: s.id, life, before: 0, ...standing });
   if (askedAgainIn > 0) pasts.push({ id: s.id, life, before: 0, ...standing, isSilent: true });
@@ -199,8 +198,8 @@ function nothingOf(id: NodeId): KnownPast {
 }
 
 /**
- * What is to be stored, now and then: it goes with whatever is written next. It is due with each new term and the first promise
- * in it, because the disk must know later what it has promised: its term alone may come from a message.
+ * The records to store with the next write, at most once per election timeout. They are due at once with a new term and with
+ * the first promise in it: the stored term alone does not show whether the member promised anything.
  */
 export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] | undefined {
   if (s.life === undefined || !(isDue || (s.pastsChanged && s.now >= s.pastsDueAt))) return undefined;
@@ -210,12 +209,12 @@ export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] 
   return [...(pastsOf(s).pasts ?? []).filter(({ id }) => id !== s.id), own];
 }
 
-/** What a doubtful member owes, once that is committed. */
+/** The debt of a doubtful follower, once the entry that names it is committed. */
 export function owedBy({ log }: MemberState, { mending }: Progress): Pick<Heartbeat, 'owed'> {
   return mending !== undefined && log.commit >= mending.index ? { owed: mending } : {};
 }
 
-/** What the leader says is owed was committed without this member, after this life of it had begun. */
+/** Takes the debt that the leader names: an entry committed without this member, during this life. */
 export function hearOwed(s: MemberState, { owed }: Heartbeat): void {
   if (s.isDoubtful && owed !== undefined && owed.life === s.life) nameDebt(s, { index: owed.index, term: s.term });
 }

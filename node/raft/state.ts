@@ -151,7 +151,7 @@ export class MemberState {
   pastsChanged = false;
   /** Tick at which the record of promises may be stored again. */
   pastsDueAt = 0;
-  /** Of a doubtful member without a leader: terms of the others, and the ends of their logs. */
+  /** For a doubtful member without a leader: the others' terms, and the ends of their logs. */
   readonly ends = new Map<NodeId, { readonly term: Term; readonly last: LogDebt }>();
   /** The term in which it has asked for them a second time; 0 before that. */
   askedAgainIn: Term = 0;
@@ -182,7 +182,7 @@ export class MemberState {
     this.pasts.delete(this.id);
     this.continues = own?.life ?? options.life?.continues ?? 0;
     const lost = this.debt === undefined || isUnknown(this.debt) ? 0 : this.debt.index;
-    // The first promise in each term is stored as such; what was acknowledged after it is in the log.
+    // The record holds the first promise of each term; the log holds the acknowledgements after it.
     this.standing = { term: own?.term ?? this.term, index: Math.max(this.log.lastIndex, lost) };
     if (own !== undefined) this.stand(own);
     this.settleDebt();

@@ -34,7 +34,7 @@ export const membershipSchema = z.object({
   state: nodeStateSchema,
   clusterId: z.string().nullable(),
   position: positionSchema.nullable(),
-  /** Its clock, in milliseconds since 1970, when it answered. */
+  /** The peer's clock when it answered, in milliseconds since 1970. */
   now: z.number(),
 });
 export type MembershipAnswer = z.infer<typeof membershipSchema>;
@@ -53,7 +53,7 @@ export const restoreAnswerSchema = z.object({
   /** Reason for a failed transfer. */
   problem: z.string().nullable(),
   diskFreeBytes: z.number(),
-  /** Of its present model. */
+  /** Size of the peer's model. */
   modelBytes: z.number(),
 });
 export type RestoreAnswer = z.infer<typeof restoreAnswerSchema>;

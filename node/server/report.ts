@@ -1,4 +1,4 @@
-/** What a controller tells of itself, gathered from its parts: the status, and the facts for health and metrics. */
+/** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 import { judgeHealth } from '../../messaging/health/judge.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../cluster/snapshot-transfer.js';

@@ -228,7 +228,7 @@ export class Services {
     const { storage, log, config, events } = this.#common;
     const position = storage.model.meta()?.position;
     log.info('restored the model', { index, timeline: position?.timeline });
-    // That was its advice for data that is missing.
+    // A restore is the remedy that this alarm names.
     this.#sources.watches.alarms.clear('history-lost');
     events.restart(index);
     if (this.#leading)

@@ -1,6 +1,6 @@
 /**
- * The history of events in `history.db`: what this controller published and heard. It belongs to no promise of the cluster, so a
- * damaged file is replaced by an empty one, and the others fill it again.
+ * `history.db`: the events that this controller published and heard. No promise of the cluster depends on it, so a damaged
+ * file is replaced by an empty one, which the other controllers fill again.
  */
 import { randomUUID } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';

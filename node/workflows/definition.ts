@@ -10,9 +10,9 @@ export type ParametersOf<Name extends OperationParameters['workflow']> = Extract
 >;
 
 /**
- * Everything about one workflow. Whoever needs to know something of a workflow reads it from here: the engine, the controller,
- * events, and by way of the API the console and the command line. Functions of the parameters are written as methods, which
- * lets TypeScript take a workflow with its own parameters for one of any.
+ * The definition of one workflow. The engine, the controller and events read it directly; the console and the command line
+ * read it through the API. Functions of the parameters are methods, so that TypeScript accepts a specific workflow as a
+ * general one.
  */
 export interface Workflow<Parameters extends OperationParameters = OperationParameters> {
   readonly name: Parameters['workflow'];
@@ -20,28 +20,28 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   readonly summary: string;
   /** Parameters with which docs/workflows.md shows it. */
   readonly example: Parameters;
-  /** What is done, as a phrase that begins with a verb: "remove ctrl2". */
+  /** A phrase that begins with a verb: "remove ctrl2". */
   title(parameters: Parameters): string;
   /** A sentence without its full stop that is true when it has succeeded: "ctrl2 is removed". */
   outcome(parameters: Parameters): string;
   /** The controller that the request names; null where it names none. */
   controller(parameters: Parameters): string | null;
-  /** What the workflow is about where the request names no controller. Default: the leader. */
+  /** The target if the request names no controller. Default: the leader. */
   chooseTarget?(facts: Facts): string | null;
   /** The controller that is to become a member, if there is one. It is probed before the checks. */
   candidate?(parameters: Parameters): string;
   /** Facts that only some workflows need, and that cost something to gather. `mode` may be asked of a standalone controller. */
   readonly needs?: 'mode' | 'restore';
-  /** Fills in what the request left to the leader. From then on the operation keeps it, whoever leads. */
+  /** Fills in the parameters that the request left open. The operation keeps them when the leader changes. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;
   /** The first of the entities that the workflow would change, for the plan. */
   entities?(facts: Facts): OperationPlan['entities'];
-  /** What the cluster can bear when the operation has succeeded. */
+  /** The failures that the cluster can tolerate after the operation. */
   impact(parameters: Parameters, facts: Facts): Impact;
   /** Asked in this order, all of them, before anything is touched; one that fails stops the workflow. */
   readonly checks: readonly Check[];
   readonly steps: readonly Step[];
-  /** What must be seen before success is said. */
+  /** Conditions that must hold before the operation reports success. */
   readonly verifications: readonly Verification[];
 }
 
@@ -51,7 +51,7 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
  */
 export interface Step {
   readonly name: string;
-  /** What it does, for people; `target` is the controller that the workflow is about. */
+  /** The step's title on screen; `target` is the controller that the workflow is about. */
   readonly title: (target: string, parameters: OperationParameters) => string;
   /** Left out of the operation where it does not apply. */
   readonly applies?: (parameters: OperationParameters) => boolean;
@@ -78,7 +78,7 @@ export interface Verification {
   readonly run: (work: Work) => Promise<string>;
 }
 
-/** What a step works with. */
+/** The context of a running step. */
 export interface Work {
   readonly actions: Actions;
   readonly target: string;

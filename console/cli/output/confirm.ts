@@ -39,8 +39,8 @@ export function namedInScript(word = 'NAME'): string {
 }
 
 /**
- * Refuses a script that wants what cannot be undone, and does not name it. `what` completes "--yes alone does not ...", and
- * `word` is the name; undefined if it is not known yet. @throws QuorateError `not-confirmed`
+ * Refuses a script that asks for an irreversible action without naming its target. `what` completes "--yes alone does not
+ * ...", and `word` is the name; undefined if it is not known yet. @throws QuorateError `not-confirmed`
  */
 export function refuseUnnamed(
   { yes, understood }: { readonly yes: boolean; readonly understood?: string | undefined },

@@ -36,7 +36,7 @@ const incidentsSchema = z.object({
       id: z.string(),
       /** Such as `leader lost`. */
       title: z.string(),
-      /** What led to what, in words. */
+      /** The chain of causes, in words. */
       cause: z.string(),
       /** Milliseconds since 1970. */
       startedAt: z.number(),
@@ -44,7 +44,7 @@ const incidentsSchema = z.object({
       endedAt: z.number().nullable(),
       /** How long writes waited for a new leader; null if no leader has measured a wait. */
       writesWaitedMs: z.number().nullable(),
-      /** What it is made of, oldest first, each as `quorate events --json` prints it. */
+      /** The events of the incident, oldest first, each as `quorate events --json` prints it. */
       events: z.array(eventSchema),
     }),
   ),

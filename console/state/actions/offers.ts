@@ -21,7 +21,7 @@ export interface Offer {
 }
 
 export function offersOf(state: State): readonly Offer[] {
-  // Whoever removes or replaces a member most likely means a silent one.
+  // Silent members come first, because they are the likeliest to be removed or replaced.
   const rows = [...membersOf(state)].sort((a, b) => Number(b.silent) - Number(a.silent));
   const barred = barredBy(state);
   return [...rows.flatMap((row) => offersFor(row, rows)), ...clusterOffers(state)].map((offer) => ({

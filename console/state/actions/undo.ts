@@ -1,6 +1,6 @@
 /**
- * The dialog that undoes a change. The leader says first what the undo would do and what stands in its way; it begins after the
- * name of the cluster was typed.
+ * The dialog that undoes a change. It shows the leader's preview with any conflicts, and begins once the operator has typed
+ * the name of the cluster.
  */
 import type { WireError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';

@@ -1,6 +1,6 @@
 /**
- * What happened, as the controllers remember it: read when the console starts, after a reconnect and every minute, and continued
- * with the events that the console hears.
+ * The controllers' history of events: read when the console starts, after a reconnect and every minute, and continued with
+ * the events that the console hears.
  */
 import { type Incident, incidentsOf, inSeconds } from '../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
@@ -40,7 +40,7 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
   const waiting = Math.max(0, state.history.waiting - 1);
   if (!outcome.ok) {
     const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
-    // What the operator's keys do not allow does not change soon.
+    // A missing permission will not change soon, so wait longer.
     const notBefore = state.now + (error.code === 'nats-refused' ? historyPollMs : historyRetryMs);
     return { ...state, history: { ...state.history, waiting, error, notBefore } };
   }
@@ -65,7 +65,7 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
     const added = rows.filter((row) => groupOf(row) === group && !held.has(row.key));
     if (added.length === 0) return history[group];
     const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
-    // What is heard is nearly always newer than what is held.
+    // New events are nearly always later than the stored ones.
     const isInOrder = (added.at(-1)?.at ?? 0) >= (history[group][0]?.at ?? 0);
     return (isInOrder ? all : all.sort((a, b) => b.at - a.at)).slice(0, historyRowsMax / 2);
   };

@@ -13,7 +13,7 @@ const verbs: Readonly<Record<string, string>> = {
   'new-cluster': 'create a new cluster with',
 };
 
-/** What comes of the controller, or what it begins from, after its id. */
+/** The words that follow the controller's id in a workflow's title. */
 const becomes: Readonly<Record<string, string>> = {
   migrate: 'to a cluster',
   rollback: 'to a standalone controller',

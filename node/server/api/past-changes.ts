@@ -114,7 +114,7 @@ async function entityBefore(
   return { changes, next: rows.length > limit ? (changes.at(-1)?.position.index ?? null) : null };
 }
 
-/** The changes of one command are next to each other, or nearly so; what is far apart is listed twice. */
+/** Groups neighbouring changes by command. A command whose changes lie far apart is listed twice. */
 async function commandsBefore(
   journal: Journal,
   position: Position,

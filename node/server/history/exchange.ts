@@ -1,6 +1,6 @@
 /**
- * Controllers read from each other the events that they missed: what happened while one was stopped or cut off, and what the one
- * that was cut off saw meanwhile. Each reads the others' files in the order in which they were written, from where it stopped.
+ * Controllers fetch from each other the events that they missed while one of them was stopped or cut off. Each reads the
+ * others' files in the order of writing, and continues where it stopped.
  */
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';

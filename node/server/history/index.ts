@@ -1,10 +1,10 @@
 /**
- * What happened, for operators who look later. Each controller keeps the events that it publishes and hears in a file of its own,
- * and reads from the others what it missed, so that any of them can answer, also without a leader. Changes of the model are in
- * the model's journal already and are read from there.
+ * The history of events. Each controller keeps the events that it publishes and hears in a file of its own, and reads from
+ * the others what it missed, so that any of them can answer, also without a leader. Changes of the model are in the model's
+ * journal already and are read from there.
  *
- * The history costs no entry of the log and no sync of a write, and never stops a controller: while its file cannot be written,
- * events wait in memory, up to a bound.
+ * The history costs no entry of the log and no sync of a write, and never stops a controller: while its file cannot be
+ * written, events wait in memory, up to a bound.
  */
 import { join } from 'node:path';
 import type { Msg, NatsConnection, Subscription } from '../../../messaging/connection.js';

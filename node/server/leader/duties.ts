@@ -112,8 +112,8 @@ export class LeaderDuties {
   }
 
   /**
-   * Publishes the changes just applied, in the next turn of the event loop: whoever asked for them waits for an answer, which
-   * goes out first. If earlier changes are missing, begins with those.
+   * Publishes the changes just applied, in the next turn of the event loop, so that the answers to clients go out first. If
+   * earlier changes are missing, begins with those.
    */
   publishApplied(rows: readonly ChangeRow[]): void {
     const { storage, events } = this.#options;

@@ -59,8 +59,8 @@ export class LeadershipNews {
   }
 
   /**
-   * This leader has committed in its term, so writes are possible again. Nobody could commit since the last message of the leader
-   * before it.
+   * This leader has committed in its term, so writes are possible again. The gap began with the previous leader's last
+   * message.
    */
   writable(before: HeardLeader | undefined): void {
     const { clock, events, nodeId } = this.#options;

@@ -1,4 +1,4 @@
-/** The contract of the service for routers: what it needs to know of its controller, and what it tells it. */
+/** The interface between a controller and its service for routers. */
 import type { NatsConnection } from '../../../messaging/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';

@@ -297,7 +297,7 @@ class NatsRouterService implements RouterService {
     this.#written = { count: this.#presence.known, atMs: this.#now() };
   }
 
-  // ---- what the leader does, and what time does
+  // ---- periodic work, and duties of the leader
 
   #tick(): void {
     if (this.#stopped) return;

@@ -40,7 +40,7 @@ export interface RaftFacts {
   readonly hardState: HardState;
   readonly compactionPoint: CompactionPoint;
   readonly lastIndex: Index;
-  /** Of the entry at `lastIndex`. */
+  /** Term of the entry at `lastIndex`. */
   readonly lastTerm: Term;
   readonly incarnation: number;
   readonly removed: RemovedMark | null;

@@ -13,7 +13,7 @@ import { modelSchema } from '../schema.js';
 export interface RestoredModel {
   /** Path of the snapshot, which is not changed. */
   readonly source: string;
-  /** Of the snapshot, in hexadecimal. */
+  /** Checksum of the snapshot, in hexadecimal. */
   readonly sha256: string;
   /** Path of the new model; an existing file is overwritten. */
   readonly target: string;

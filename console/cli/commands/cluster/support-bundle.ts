@@ -255,7 +255,7 @@ async function statusOf(client: ApiClient, cluster: string) {
   return { at: facts.now, health, controllers: [...facts.nodes.values()].map((record) => record.status) };
 }
 
-/** What happened before somebody asked, and what that means. */
+/** The recent events, and the incidents that they form. */
 async function historyOf(client: ApiClient) {
   const kinds = historyKinds.filter((kind) => kind !== 'model');
   const { events, keptSince } = await readHistory(client, { kinds, limit: pageLimit }, eventsMax);

@@ -15,7 +15,7 @@ import { withSession } from '../session.js';
 import { kindArgument, refArgument } from './model.js';
 
 const limitDefault = 20;
-/** Of one request. */
+/** Changes asked for in one request. */
 const pageMax = 200;
 
 export const modelHistoryCommand = defineCommand({

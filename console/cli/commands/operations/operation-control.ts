@@ -1,4 +1,4 @@
-/** `quorate operations cancel` and `resume`: what may be done to an operation that was started. */
+/** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { operationTitle } from '../../../state/words/workflow-names.js';
 import { clientSettings } from '../../config/common.js';

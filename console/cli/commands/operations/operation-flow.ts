@@ -1,6 +1,6 @@
 /**
- * From the wish to the verified result: the plan with its checks, the confirmation, the start, the progress. The operation
- * itself runs on the controllers; what is here may be killed at any moment and changes nothing by that.
+ * Runs an operation from the command line: shows the plan and its checks, asks for confirmation, starts it and follows its
+ * progress. The operation runs on the controllers, so killing this process does not affect it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
@@ -62,17 +62,17 @@ export const operationArgument = (completes: Extract<Asked, `${string}operation`
 export const operationJsonShape =
   'the operation: { id, parameters, state, findings, before, after, steps, verifications, error, ... }; with --dry-run the plan: { parameters, findings, before, after, steps, mayRun, confirmation }';
 
-/** What a restore would change is counted before it is planned or begun: of a million entities in some ten seconds. */
+/** Time limit for counting the changes of a restore. A million entities take about ten seconds. */
 const countingMaxMs = 300_000;
-/** Controllers answer within a round trip; who has not answered by then is not there. */
+/** Controllers answer within a round trip; one that is silent for this long counts as absent. */
 const collectMs = 500;
-/** Published messages may be lost: what was not heard for this long is asked for. */
+/** Published progress may be lost, so the command asks for it after this much silence. */
 const askAgainMs = 1000;
 
 export async function runOperation(
   context: CommandContext,
   given: OperationSettings,
-  /** What it is to do; or what finds that out first. */
+  /** The parameters of the workflow, or a function that finds them. */
   wanted: WorkflowParameters | ((client: Session['client']) => Promise<WorkflowParameters>),
 ): Promise<ExitCode> {
   const { out, signal } = context;
@@ -255,7 +255,7 @@ class StepPrinter {
 /** Wider than any line: in a pipe nothing is broken. */
 const unbroken = 10_000;
 
-/** Of what a newer controller says and this version does not know. */
+/** Mark for a state that only newer controllers know. */
 const newerMark = { mark: '○', style: 'accent' } as const;
 
 const stepMarks: Readonly<Record<string, { readonly mark: string; readonly style: Style }>> = {
@@ -352,7 +352,7 @@ function doneSentence(operation: Described): string {
   return operation.outcome ?? `${titleOf(operation)}: done`;
 }
 
-/** What brings back what was, where there is such a thing; and what comes next. */
+/** Closing advice: how to undo the operation if that is possible, and the next step. */
 async function afterwards(
   client: Session['client'],
   { id, parameters, steps }: OperationView,
