@@ -1,9 +1,8 @@
 /**
- * Who may import whom, as a table, and a reading of source files against it.
+ * The table of allowed imports, and a check of source files against it.
  *
- * The first row whose folder holds a file is the one that counts for it. What a row does not name, the files of that
- * folder may not import: a new folder starts with no rights. Type imports count like any other, for they bind just as
- * much. Imports inside the own folder are always allowed.
+ * A file follows the first row whose folder contains it, and may import only the folders that this row names, so a new
+ * folder starts with no rights. Type imports count too. Imports inside a folder are always allowed.
  */
 
 export interface Direction {

@@ -46,7 +46,7 @@ interface Spread {
   readonly unnoticed: number;
 }
 
-/** What a key may take to its effect. */
+/** The aim for the time from a key to the screen. */
 const noticedAfterMs = 50;
 
 function spreadOf(values: readonly number[]): Spread {
@@ -82,7 +82,7 @@ function residentMegabytes(pid: number): number {
   return Number(line?.[1] ?? Number.NaN) / 1_024;
 }
 
-/** What the process has computed so far, in all its threads: on a machine that others use too, the steadier figure. */
+/** CPU time of the process in all its threads, which is steadier than elapsed time on a shared machine. */
 function processorMs(pid: number): number {
   const [, fields = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ');
   const [user = 0, system = 0] = fields.split(' ').slice(11, 13).map(Number);
@@ -99,7 +99,7 @@ async function start(command: readonly string[], text: string) {
   return { terminal, pid, tookMs: shown - began };
 }
 
-/** One that is still ending would take its part of the processors from the next. */
+/** Waits for the console to exit, so that it takes no CPU time from the next one. */
 async function end({ terminal, pid }: Awaited<ReturnType<typeof start>>): Promise<void> {
   await terminal.end();
   await eventually(() => !isAlive(pid), { what: `the end of process ${pid}` });
@@ -110,7 +110,7 @@ const bareNode = [process.execPath, '-e', 'console.log("Node"); setInterval(() =
 
 /** Each beside a Node that prints one line, because machines differ by more than consoles do. */
 async function measureStarts(command: readonly string[], count: number) {
-  // Not counted: what it compiled is kept when it is left, for all later ones.
+  // The first start fills the compile cache, and is not counted.
   const first = await startConsole(command);
   first.terminal.press('q');
   await eventually(() => !isAlive(first.pid), { what: 'the console to be left' });

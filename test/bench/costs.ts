@@ -1,4 +1,4 @@
-/** What a process has used, from the kernel. */
+/** Reads the resource use of a process from the kernel. */
 import { readFileSync } from 'node:fs';
 
 export interface Cost {

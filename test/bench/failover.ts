@@ -1,8 +1,8 @@
 /**
  * `npm run bench:failover`: the longest gap in writes when the leader is killed (SIGKILL), and when leadership is handed
  * over, at default settings, beside etcd at its own, on the same machine in the same run. The two take turns, trial by
- * trial. Four writers write without a pause; the gap is the longest time in which none of them was acknowledged. What it is
- * just before, when nothing happens, is given beside it: that much is the machine's.
+ * trial. Four writers write without a pause; the gap is the longest time in which none of them was acknowledged. The gap
+ * just before the event is printed too, as the machine's baseline.
  */
 import { findTool } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';
@@ -40,7 +40,7 @@ const writesBefore = 300;
 const writesAfter = 100;
 const valueBytes = 256;
 
-/** What both can do. */
+/** The operations common to Quorate and etcd. */
 interface System {
   readonly name: string;
   write(writer: number, id: string): Promise<void>;

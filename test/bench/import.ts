@@ -1,7 +1,7 @@
 /**
- * `npm run bench:import`: how long it takes to import and to export many entities, with real controllers and the real commands,
- * and whether what comes out is what went in: a generated file goes into one cluster, its export into another, and the exports
- * of both must have the same hash.
+ * `npm run bench:import`: how long it takes to import and to export many entities, with real controllers and the real
+ * commands, and whether the data survives unchanged: a generated file goes into one cluster, its export into another, and
+ * the exports of both must have the same hash.
  */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -64,7 +64,7 @@ async function clusterOf(name: string): Promise<TestCluster> {
 /** Makes a process of Node say at its end how much memory it held at most. */
 const tellMemory = `data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))`;
 
-/** Runs the command; says what it took, and what it cost the leader. Returns what it printed. */
+/** Runs the command, prints its duration and the leader's cost, and returns its output. */
 async function timed(what: string, cluster: TestCluster, ...args: readonly string[]): Promise<Record<string, unknown>> {
   const pid = cluster.node(await cluster.leader()).process?.pid ?? 0;
   const before = costOf(pid);
@@ -85,7 +85,7 @@ async function timed(what: string, cluster: TestCluster, ...args: readonly strin
   return JSON.parse(stdout) as Record<string, unknown>;
 }
 
-/** What the entities cost each controller: its memory at most so far, and its files. */
+/** Prints each controller's peak memory and the size of its files. */
 function sayHeld(cluster: TestCluster): void {
   for (const id of [...cluster.statuses().keys()].sort()) {
     const { process, dataDirectory } = cluster.node(id);

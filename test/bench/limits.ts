@@ -1,6 +1,6 @@
 /**
- * `npm run limits`: what the table of limits in docs/operations.md says and no other benchmark measures: what an entity takes
- * on disk, how a write grows slower with each two members more (rounds, beside the first number in each), and how large an entity and its event can become.
+ * `npm run limits`: measures the figures of docs/operations.md that no other benchmark covers: the disk space of an entity,
+ * the cost of each two further members for a write, and the largest entity and event.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -127,12 +127,12 @@ interface Sample {
 
 interface ByMembers {
   readonly members: number;
-  /** Of one write at a time. */
+  /** Latency with one write at a time. */
   readonly p50Ms: Spread;
   readonly p99Ms: Spread;
-  /** Of 64 at a time. */
+  /** Throughput with 64 writes at a time. */
   readonly perSecond: Spread;
-  /** Beside the first number of members, each in its own round: what the machine did besides was then nearly the same. */
+  /** Ratio to the smallest cluster in the same round, when the machine's load was nearly the same. */
   readonly latencyRatio: Spread;
   readonly throughputRatio: Spread;
 }
@@ -145,7 +145,7 @@ function spreadOf(values: readonly number[]): Spread {
 async function sample(members: number, seconds: number): Promise<Sample> {
   const cluster = await startCluster({ controllers: members, nodeArguments });
   try {
-    // What is compiled and cached while it runs for the first time is not what is measured.
+    // Warm up, so that compilation and cold caches are not measured.
     await measure(writers, 1_000, writesOn(cluster, 'warm'));
     await cluster.settles(patienceMs);
     const one = await measure(1, seconds * 1_000, writesOn(cluster, 'one'));

@@ -155,7 +155,7 @@ async function compare(
   const etcd: Measured[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const prefix = `${what}-${inFlight}-${round}-`;
-    // Whoever goes first finds the machine in another state: so they take turns at that, too.
+    // The order alternates, because the first system finds the machine in another state.
     const turns = [
       async () => void quorate.push(await run(stores.quorate, what, inFlight, prefix)),
       async () => void (stores.etcd && etcd.push(await run(stores.etcd, what, inFlight, prefix))),

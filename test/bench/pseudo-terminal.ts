@@ -19,7 +19,7 @@ export interface Output {
 }
 
 export interface PseudoTerminal {
-  /** All that was written since the last call, oldest first. */
+  /** The output since the last call, oldest first. */
   takeOutputs(): readonly Output[];
   /** When the screen first showed this, looked for after every output; ms by `performance.now()`. */
   whenShown(test: (screen: string) => boolean, timeoutMs?: number): Promise<number>;
@@ -70,7 +70,7 @@ function attach(size: Size): PseudoTerminal {
   let complaint = '';
   let ended: Error | null = null;
 
-  /** Who waits for an answer would wait for ever, with nothing left that keeps the process alive to say so. */
+  /** Rejects the waiting commands, which would otherwise never settle. */
   function endsWith(reason: string): void {
     ended ??= new Error(`tmux ended (${reason})${complaint === '' ? '' : `: ${complaint.trim()}`}`);
     for (const each of waiting.splice(0)) each.reject(ended);
@@ -78,7 +78,7 @@ function attach(size: Size): PseudoTerminal {
   }
   tmux.once('error', (error) => endsWith(error.message));
   tmux.once('close', (code, signal) => endsWith(`${code ?? signal}`));
-  // That it reads no more is told by its end, and why.
+  // The exit of the process reports a broken pipe, with its reason.
   stdin.on('error', () => undefined);
   stderr.setEncoding('utf8').on('data', (data: string) => {
     complaint += data;
@@ -147,7 +147,7 @@ function attach(size: Size): PseudoTerminal {
       while (performance.now() < deadline) {
         const lastAtMs = outputs.at(-1)?.atMs ?? performance.now();
         screen = await capture();
-        // What this screen shows was written by then, or after.
+        // The content of this screen was written at that time or later.
         if (test(screen)) return lastAtMs;
         if ((outputs.at(-1)?.atMs ?? 0) <= lastAtMs) await nextOutput(50);
       }
@@ -165,9 +165,9 @@ function attach(size: Size): PseudoTerminal {
       return performance.now();
     },
     async end() {
-      // It ends instead of answering.
+      // The tmux server exits without an answer.
       await command('kill-server').catch(() => undefined);
-      // Who has been told so and has not ended yet is killed when this process ends.
+      // Processes that are still exiting are killed when this one ends.
       for (const pid of [tmux.pid, server]) if (pid !== undefined && !isAlive(pid)) hasEnded(pid);
     },
   };

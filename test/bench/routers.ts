@@ -1,11 +1,11 @@
 /**
- * `npm run bench:routers -- --routers 10000`: many routers on one nats-server and three controller processes. What an operator of a
- * large fleet would ask: how late an event is for the last of them, how many events a second they all follow, how long until all
- * are in sync after a mass reconnect, what a leader pays for them when nothing happens, and whether any of them misses anything
- * while a nats-server and a leader are killed, the model is restored, and the cluster is rolled back and migrated.
+ * `npm run bench:routers -- --routers 10000`: many routers on one nats-server and three controller processes. Measures how
+ * late an event is for the last of them, how many events a second they all follow, how long until all are in sync after a
+ * mass reconnect, what a leader pays for them when nothing happens, and whether any of them misses anything while a
+ * nats-server and a leader are killed, the model is restored, and the cluster is rolled back and migrated.
  *
- * The routers are the client itself, thousands to a process, each with a NATS connection of its own. They share the machine with
- * what is measured, and most of its time is theirs: it is given beside each figure, with the load of the machine before.
+ * The routers are the client itself, thousands to a process, each with a NATS connection of its own. They share the machine
+ * with the controllers and use most of its CPU time, which is given beside each figure, with the load of the machine before.
  */
 import { loadavg } from 'node:os';
 import type { EntityDraft, OperationView } from '../../messaging/index.js';
@@ -84,7 +84,7 @@ interface LoadedBench extends Bench {
 
 type Figures = Readonly<Record<string, unknown>>;
 
-/** Says what `work` took, and what it cost whom. */
+/** Prints the duration of `work`, and the CPU time of each process. */
 async function measured<Found extends Figures>(
   what: string,
   { cluster, fleet }: Bench,
@@ -220,7 +220,7 @@ async function atFullSpeed(bench: Bench): Promise<Figures & Speed> {
   return { ...speed, 'applied by all routers a second': Math.round(speed.followed * routers) };
 }
 
-/** What is lost while the server is down is what the routers must fetch. */
+/** Kills the NATS server; routers must fetch the changes that they miss meanwhile. */
 async function massReconnect({ cluster, fleet, load, someEvents }: LoadedBench): Promise<Figures> {
   await load.progress(someEvents);
   await load.stop();
@@ -318,7 +318,7 @@ async function listing({ cluster }: Bench): Promise<Figures> {
   return shown;
 }
 
-/** What each is told was written is in the journal; checked while it is one history. */
+/** Checks that every acknowledged write is in the journal, before a new timeline empties it. */
 async function checkAcknowledged({ cluster, load }: LoadedBench): Promise<void> {
   const held = new Set((await inJournal(cluster))(0));
   const lost = load.acknowledged.filter((number) => !held.has(number));

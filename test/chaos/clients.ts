@@ -10,7 +10,7 @@ import { eventually } from '../support/wait.js';
 
 /** A write that was answered with success. */
 export interface Acknowledged {
-  /** Of the timeline that it was acknowledged on. */
+  /** Epoch of the timeline on which the write was acknowledged. */
   readonly epoch: number;
   readonly index: number;
   readonly key: string;
@@ -47,7 +47,7 @@ const calmThinkMsMax = 400;
 const patienceMs = 15_000;
 const shortPatienceMs = 300;
 const shortPatienceShare = 0.1;
-/** What the model may answer to these requests. */
+/** The refusals that these requests may get. */
 const refusals: ReadonlySet<string> = new Set(['already-exists', 'not-found', 'version-mismatch']);
 
 /** One client for each of `apis`. `label` begins every key: keys of two runs on one cluster differ. */
@@ -126,7 +126,7 @@ export function startClients(apis: readonly ApiClient[], label: string, random: 
 
 interface Answer {
   readonly output: EntityOutput;
-  /** Of a refusal 0, as `index`. */
+  /** 0 for a refusal, like `index`. */
   readonly epoch: number;
   readonly index: number;
 }

@@ -14,7 +14,7 @@ import { describe, lostOf, say, writesGoOn } from './lanes.js';
 import { observe } from './silence.js';
 
 const diskBytes = 2 ** 30;
-/** What is written into the last free space: enough that the controllers do not use it up before the disk has its new size. */
+/** Size of the file that takes the last free space. The controllers must not use this much before the disk is resized. */
 const ballastBytes = 32 << 20;
 const changeMaxMs = 60_000;
 const [writers = 8, bytes = 4_000, faultMs = 8_000] = process.argv.slice(2, 5).map(Number);

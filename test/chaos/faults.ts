@@ -8,17 +8,17 @@ import type { NatsCluster } from './nats-cluster.js';
 import type { Fault, FaultKind } from './plan.js';
 import type { RouteProxy } from './route-proxy.js';
 
-/** What can be hit; each holds one fault at a time. */
+/** The targets of faults; each has one fault at a time. */
 export interface Targets {
   readonly cluster: TestCluster;
   readonly nats: NatsCluster;
-  /** Controllers that should be running: members, and whoever is joining. Changes with joins and removals. */
+  /** Controllers that should be running: members, and joining candidates. Changes with joins and removals. */
   readonly controllers: Set<string>;
 }
 
 export interface FaultCount {
   fired: number;
-  /** All that it could have hit was broken already. */
+  /** Faults that were skipped because all their targets were broken already. */
   skipped: number;
 }
 
@@ -55,7 +55,7 @@ class Injector {
   readonly problems = new Set<string>();
   readonly #targets: Targets;
   readonly #say: (line: string) => void;
-  /** What is broken now: ids of controllers, urls of servers, names of routes. */
+  /** The broken targets: ids of controllers, urls of servers, names of routes. */
   readonly #broken = new Set<string>();
 
   constructor(targets: Targets, say: (line: string) => void) {
@@ -173,7 +173,7 @@ class Injector {
     return free[Math.floor(draw * free.length)];
   }
 
-  /** Whoever led last, by its own word. */
+  /** The controller that last reported itself as leader. */
   #leader(): string | undefined {
     const leaders = [...this.#targets.cluster.statuses().values()].filter(({ raft }) => raft?.role === 'leader');
     return leaders.sort((a, b) => (b.raft?.term ?? 0) - (a.raft?.term ?? 0))[0]?.node;
@@ -188,7 +188,7 @@ class Injector {
 async function killServer(server: NatsServer, downMs: number): Promise<void> {
   await server.kill();
   await sleep(downMs);
-  // Its port may be taken for a moment by a connection that somebody else opened.
+  // Another connection may hold the server's port for a moment.
   await eventually(() => server.restart().then(() => true), {
     what: `${server.url} to run again`,
     timeoutMs: natsRestartTimeoutMs,

@@ -1,4 +1,4 @@
-/** What must hold when the faults are over, as a pure function: no cluster, no clock. */
+/** Judges the evidence after the faults have ended. Pure: needs no cluster and no clock. */
 import type { ModelChange } from '../../messaging/index.js';
 import { checkEntityHistory, describeHistory } from '../simulator/entity-history.js';
 import type { Acknowledged, History } from './clients.js';
@@ -21,7 +21,7 @@ export function judge({ history, beforeIndex, journals }: Evidence): readonly st
   ];
 }
 
-/** What one timeline holds. */
+/** The contents of one timeline. */
 export interface JournalEvidence extends Pick<Evidence, 'journals' | 'beforeIndex'> {
   /** On this timeline. */
   readonly acknowledged: readonly Acknowledged[];
@@ -47,7 +47,7 @@ export function judgeRefusals({ unexpected }: Pick<History, 'unexpected'>): read
   return unexpected.map((refusal) => `a client saw a refusal that says neither "no" nor "later": ${refusal}`);
 }
 
-/** What creates and updates were to write, but for those that were refused. */
+/** The values of all creates and updates that were not refused. */
 export function valuesNotRefused(operations: History['operations']): ReadonlySet<number> {
   return new Set(
     operations.flatMap(({ input, output }) =>

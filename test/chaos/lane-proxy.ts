@@ -10,7 +10,7 @@ export type LaneFault =
   | 'cut'
   /** Nothing passes and nothing ends, also on new connections, until it is mended. */
   | 'paused'
-  /** Those that are open now stay open and pass nothing, for ever. New ones work. */
+  /** Open connections stay open and pass nothing, for ever. New connections work. */
   | 'half-open'
   /** A few kilobytes a second. */
   | 'slowed';

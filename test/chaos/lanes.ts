@@ -1,6 +1,6 @@
 /**
- * Each connection of the leader broken alone, in every way, while clients write; then the nats-server paused again and again.
- * What is looked at: how long writes stop, how long the status says nothing of it, and how many connections are left.
+ * Each connection of the leader broken alone, in every way, while clients write; then the nats-server paused again and
+ * again. Measures how long writes stop, how long the status says nothing of it, and how many connections are left.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster, type TestCluster } from '../support/cluster.js';

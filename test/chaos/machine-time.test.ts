@@ -6,7 +6,7 @@ const never = new Promise<never>(() => undefined);
 
 test('time in which a process waits for a processor does not count', async (t) => {
   const beganAt = performance.now();
-  // It never runs, until a second has gone by.
+  // The process gets no CPU time for one second.
   const starved = machineTimeOf(
     () => [1],
     () => Math.min(1_000, performance.now() - beganAt),

@@ -1,7 +1,6 @@
 /**
- * Time in which a machine had processors to give. What a cluster promises, it promises in the time that its processes run: on
- * a machine that is busy with other things a process waits for a processor, and no limit on the clock of the wall would mean
- * anything. Linux counts for each process how long it waited so; elsewhere all time counts.
+ * A clock that leaves out the time in which processes waited for a CPU. On a busy machine, a limit in elapsed time would say
+ * nothing about the cluster. Linux counts this wait for each process; elsewhere all time counts.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

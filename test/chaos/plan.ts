@@ -31,7 +31,7 @@ export interface Fault {
   readonly lastsMs: number;
   /** In [0, 1): which of those that can be hit. */
   readonly draw: number;
-  /** Of a controller: the leader, whoever that is then. */
+  /** Whether a fault of a controller hits the leader of that moment. */
   readonly onLeader: boolean;
 }
 

@@ -15,7 +15,7 @@ export interface RollingOptions {
 
 const serverCount = 3;
 const downMs = 2_000;
-/** What an operator waits between two servers. */
+/** The operator's pause between two servers. */
 const betweenMs = 5_000;
 const homeMaxMs = 60_000;
 

@@ -46,7 +46,7 @@ const clientCount = 6;
 const clientConnections = 3;
 /** Often, so that members that were away need snapshots, and compaction happens among the faults. */
 const compaction = ['--compact-every', '30', '--compact-keep', '10'];
-/** What is promised once the faults have stopped, in time in which the machine had processors for it. */
+/** Time limits after the faults have stopped, in machine time (`machine-time.ts`). */
 const membershipTimeoutMs = 40_000;
 const progressTimeoutMs = 20_000;
 const agreeTimeoutMs = 40_000;
@@ -106,7 +106,7 @@ interface World extends Targets {
   rounds: number;
   /** Counts the controllers that were started to join. */
   readonly joiners: { next(): number };
-  /** Of the last change in the rounds before. */
+  /** Position of the last change in earlier rounds. */
   last: Position | null;
 }
 
@@ -156,7 +156,7 @@ function countOf({ operations }: History): RoundReport['operations'] {
   return { done: operations.length - refused - unknown, refused, unknown };
 }
 
-/** Its id is new: one that was a learner, if only for a moment, is never used again. */
+/** Starts a candidate under a new id, because the id of a former learner is never used again. */
 async function startCandidate({ cluster, controllers, joiners }: World): Promise<string> {
   const id = `n${controllerCount + joiners.next()}`;
   await cluster.startBlank(id);
@@ -241,7 +241,7 @@ async function comesToRest(
 const lastLinesOf = ({ cluster }: World, id: string): string =>
   tailOf(cluster.node(id).process?.logs() ?? 'not started');
 
-/** Of the processes that have to get on, and of what carries their messages. */
+/** The machine time of the controllers and the NATS servers. */
 function machineOf({ cluster, nats, controllers }: World): MachineTime {
   return machineTimeOf(() => [
     ...[...controllers].flatMap((id) => cluster.node(id).process?.pid ?? []),
@@ -252,13 +252,13 @@ function machineOf({ cluster, nats, controllers }: World): MachineTime {
 async function journalsOf({ cluster, controllers, last }: World): Promise<ReadonlyMap<string, readonly ModelChange[]>> {
   const journals = new Map<string, readonly ModelChange[]>();
   for (const id of controllers) {
-    // One that does not answer differs from those that do.
+    // A controller that does not answer counts as different.
     journals.set(id, await changesAfter(cluster, id, last).catch(() => []));
   }
   return journals;
 }
 
-/** What did not hold, as one sentence; nothing where it did. */
+/** Runs a check, and returns its failure as a sentence, or nothing if it passed. */
 async function attempt(what: string, work: () => Promise<unknown>): Promise<readonly string[]> {
   try {
     await work();

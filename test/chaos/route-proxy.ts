@@ -11,7 +11,7 @@ export interface RouteProxy {
   /** Connections that lead through it now. */
   readonly connections: number;
   cut(): void;
-  /** `there`: from whoever connects to the target; `back`: the other way. */
+  /** `there`: from the client to the target; `back`: the other way. */
   stall(direction: Direction): void;
   mend(): void;
   close(): Promise<void>;

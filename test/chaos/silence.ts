@@ -1,5 +1,5 @@
 /**
- * The cluster as somebody outside sees it: clients that write all the time, and what `quorate status` would say meanwhile. The
+ * Watches the cluster from outside: clients write all the time, while its health is judged as by `quorate status`. The
  * figure is the longest time in which no write was acknowledged while the status said "Healthy".
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ export interface Silence {
 }
 
 export interface Observer {
-  /** What happened since the last call. */
+  /** The measurements since the last call. */
   take(): Silence;
   /** Ids of all services whose creation was acknowledged. */
   readonly acknowledged: ReadonlySet<string>;

@@ -14,7 +14,7 @@ import { eventually } from '../support/wait.js';
 interface Shell {
   readonly name: 'bash' | 'zsh' | 'fish';
   readonly args: readonly string[];
-  /** Typed before anything else; `script`: what `quorate completion` has printed, as the help says to install it. */
+  /** The first line to type, which installs `script` (the output of `quorate completion`) as the help describes. */
   readonly prepare: (script: string, programs: string) => readonly string[];
 }
 
@@ -124,7 +124,7 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
   const listed = await terminal.waitForText(/bash\s+[\s\S]*fish\s+[\s\S]*zsh/, patienceMs);
   t.regex(listed, /fish/);
   await terminal.sendKeys('C-u');
-  // Whoever may write to the model chooses names; none is run in the shell of an operator who presses a key.
+  // Any writer of the model chooses names, so completion must never run a name in the operator's shell.
   await terminal.type('quorate model get service b');
   await terminal.sendKeys('Tab');
   await terminal.sendKeys('Tab');

@@ -1,4 +1,4 @@
-/** Contexts, the support bundle, the manual page: what stands in files, and that no secret does. */
+/** The contents of contexts, the support bundle and the manual page, none of which may hold a secret. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -9,7 +9,7 @@ import { startNatsServer } from '../support/nats.js';
 import { runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
-/** Nothing of whoever runs the tests: no configuration of theirs, no colours forced. */
+/** Ignore the developer's own configuration and forced colours. */
 const env = {
   XDG_CONFIG_HOME: temporaryDirectory('xdg'),
   QUORATE_CONFIG: undefined,

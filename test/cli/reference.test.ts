@@ -1,4 +1,4 @@
-/** What help and docs say is what the commands take. */
+/** Help and docs list exactly the options that the commands take. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { allSettings } from '../../console/cli/commands/help/help.js';

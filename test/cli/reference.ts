@@ -106,7 +106,7 @@ function keyTable(): string {
   ].join('\n');
 }
 
-/** What many commands take, once: by the example of one that takes all of it. */
+/** Describes the shared options once, from a command that takes all of them. */
 function commonOptions(): string {
   const example = commands.find((each) => each.path[0] === 'status') ?? root;
   const rows = allSettings(example).flatMap((each) => {

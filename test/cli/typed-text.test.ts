@@ -1,4 +1,4 @@
-/** Text fields take what was typed, whatever YAML would have made of it; numbers and truths still are what their fields want. */
+/** Text fields keep the typed text, however YAML would read it. Fields for numbers and booleans still get those. */
 import test from 'ava';
 import * as z from 'zod';
 import { parseSets } from '../../console/cli/commands/model/model-input.js';

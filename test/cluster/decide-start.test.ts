@@ -34,7 +34,7 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
       check(isErrorCode(outcome.code));
       continue;
     }
-    // Nothing is served that is locked, newer, damaged or somebody else's.
+    // A directory that is locked, newer, damaged or another controller's is never served.
     check(situation.lock === 'free' && situation.schema !== 'newer' && situation.damage === 'none');
     check(situation.owner === 'us' || situation.owner === 'nobody');
     check(situation.asked !== 'several');

@@ -4,7 +4,7 @@ import { decideStart, ruleFor, type Situation, situationOf } from '../../node/cl
 import { type DirectoryFacts, inspectDirectory, lockDirectory, openStorage } from '../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from './situations.js';
 
-/** What of a situation lies in the directory; the rest is who asks, and whether somebody has it open. */
+/** The part of a situation that is stored in the directory: everything but the request and the lock. */
 function partOf({ lock: _lock, asked: _asked, owner, ...rest }: Situation): string {
   return JSON.stringify({ ...rest, owner: owner === 'nobody' ? owner : 'somebody' });
 }
@@ -46,7 +46,7 @@ test('every combination is found as what it is, and has the outcome of the table
     if (outcome.rule !== expected.name) t.is(outcome.rule, expected.name, JSON.stringify(situation));
     if (outcome.outcome === 'refuse' && /[{}]/.test(outcome.found + outcome.remedy)) t.fail(outcome.found);
     rules.add(outcome.rule);
-    // What the table lets start is what storage opens.
+    // Storage opens every directory that the table allows to start.
     if (outcome.outcome !== 'refuse' && outcome.outcome !== 'recover' && !opened.has(part)) {
       opened.add(part);
       const about = { directory: facts.directory, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test' };

@@ -1,4 +1,4 @@
-/** A leader whose log cannot be written: what it could not store is kept, and leadership is handed over, not waited away. */
+/** A leader whose log cannot be written keeps the unstored entries, and hands leadership over at once. */
 import test from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { startNatsServer } from '../support/nats.js';

@@ -1,4 +1,4 @@
-/** What waits for room on the disk is one piece: the last word on each entry, and no promise about what it no longer holds. */
+/** Writes that wait for disk space merge into one: the last version of each entry, and no promise about a replaced entry. */
 import test from 'ava';
 import { HeldWrites } from '../../node/cluster/held-writes.js';
 import type { Entry, Message, Ready } from '../../node/raft/index.js';

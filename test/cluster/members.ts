@@ -47,7 +47,7 @@ export interface StartMemberOptions {
   readonly protocol?: VersionRange;
   readonly compaction?: { readonly everyEntries: number; readonly keepEntries: number };
   readonly onLeadership?: (leadership: Leadership) => void;
-  /** What this member hears in place of a message. */
+  /** Replaces a message before this member receives it. */
   readonly hears?: (message: Message) => Message;
 }
 

@@ -8,7 +8,7 @@ const older = { min: 1, max: 1 };
 const both = { min: 1, max: 2 };
 const newer = { min: 2, max: 2 };
 
-/** Whoever leads; asked again while leadership moves. */
+/** Writes through the leader, and retries while leadership moves. */
 async function writes(member: TestMember, name: string): Promise<void> {
   const command = create(name);
   await eventually(async () => (await propose(member, command)).ok, { what: `${name} to be written` });

@@ -1,4 +1,4 @@
-/** A command of a newer version, committed: who does not understand it stops before it, and the others go on. */
+/** A member stops before a committed command of a newer version, and the members that understand it go on. */
 import test from 'ava';
 import type { Entity, VersionRange } from '../../messaging/index.js';
 import { type Command, UnappliableEntry } from '../../node/model/index.js';
@@ -92,7 +92,7 @@ test.serial(
     await eventually(() => [first, second].every(({ storage }) => storage.raft.firstIndex() > 100), {
       what: 'the logs to be compacted',
     });
-    // What a leader still holds in memory, it would send entry by entry.
+    // A leader would send the entries that it still holds in memory instead of a snapshot.
     await Promise.all([first.stop(), second.stop()]);
     [first, second] = await Promise.all([start('a', both, directories.a), start('b', both, directories.b)]);
     await leaderOf([first, second]);

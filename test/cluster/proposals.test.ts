@@ -1,4 +1,4 @@
-/** Whoever proposes hears exactly once what became of it, in whatever order answers, entries and leaders come and go. */
+/** Each proposal gets exactly one outcome, in any order of answers, entries and leaders. */
 import test from 'ava';
 import { PendingProposals, type ProposalOutcome } from '../../node/cluster/proposals.js';
 import { seededRandom } from '../support/random.js';

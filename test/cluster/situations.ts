@@ -133,7 +133,7 @@ function unsynced(path: string): Database.Database {
   return database;
 }
 
-/** Who asks, and for what. */
+/** The start request of a situation. */
 export function wishFor({ owner, asked }: Situation): StartWish {
   return {
     clusterName: owner === 'other-cluster' ? 'other' : 'c',

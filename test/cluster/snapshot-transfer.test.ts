@@ -12,7 +12,7 @@ import type { Transport } from '../../node/cluster/transport.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { openQuietDisk } from '../simulator/quiet-disk.js';
 
-/** Of a transport, what a fetch does not use. */
+/** The methods of a transport that a fetch does not use. */
 const asksOnly: Omit<Transport, 'request'> = {
   send: () => undefined,
   receive: () => undefined,

@@ -57,7 +57,7 @@ function propose(replica: Standalone, data: Uint8Array): Promise<AppliedEntry> {
   );
 }
 
-/** What SQLite says of the connection that the model is written through. */
+/** The sync setting that SQLite reports for the model's connection. */
 const syncOf = ({ storage }: Alone): string => (storage.model as SqliteModelStore).settings().synchronous;
 
 test('commands that come together share one synced commit, and get indexes one after the other', async (t) => {
@@ -119,7 +119,7 @@ test('a full disk refuses writes, says so, serves reads, and takes writes again 
   let isFull = true;
   model.commit = () => {
     if (!isFull) return commit();
-    // As SQLite does: what the transaction held is gone.
+    // Drop the open transaction, as SQLite does.
     (model as SqliteModelStore).exchange(() => undefined);
     throw new QuorateError('storage-full');
   };

@@ -1,4 +1,4 @@
-/** What one turn of a member does, and in which order: scheduler, clock and network are turned by hand, disks are simulated. */
+/** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
 import test from 'ava';
 import { Member } from '../../node/cluster/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../node/cluster/snapshot-transfer.js';
@@ -10,11 +10,11 @@ import { openQuietDisk } from '../simulator/quiet-disk.js';
 import { create } from './members.js';
 
 const compaction = { everyEntries: 10, keepEntries: 5 };
-/** What is sent again comes from the disk. */
+/** Entries that are sent again come from the disk. */
 const limits = { tailBytesMax: 1 };
 
 class Cluster {
-  /** What members did, in order. */
+  /** The members' actions, in order. */
   readonly done: string[] = [];
   readonly members = new Map<
     NodeId,

@@ -1,4 +1,4 @@
-/** What can be done in the console can be done in a script: the palette against the command line. */
+/** Every action of the console's palette also exists on the command line. */
 import test from 'ava';
 import { commands } from '../../console/cli/commands/index.js';
 import { commandsOf } from '../../console/state/actions/commands.js';
@@ -31,7 +31,7 @@ const sameOnCommandLine: Readonly<Record<string, string>> = {
   import: 'import',
 };
 
-/** What is there to get about, or to look at the screens in another way. */
+/** Commands that only navigate or change the view. */
 const ofTheScreens = [
   ...[
     'overview',

@@ -8,7 +8,7 @@ export interface FakeCluster {
   readonly status: (status: NodeStatus) => void;
   readonly event: (event: QuorateEvent) => void;
   readonly operation: (operation: Operation) => void;
-  /** What NATS says of the connection: `disconnect`, `reconnect`. */
+  /** Reports a status of the NATS connection: `disconnect`, `reconnect`. */
   readonly connectionStatus: (type: string) => void;
 }
 

@@ -67,7 +67,7 @@ const leaderRaft: Raft = {
   hasQuorum: true,
 };
 
-/** A status of a member that follows n1 well; what is given differs from that. */
+/** The status of a healthy follower of n1, changed by `options`. */
 export function statusOf(node: string, options: NodeOptions = {}): NodeStatus {
   const { raft, ...rest } = options;
   const base: Raft = node === 'n1' ? leaderRaft : { ...leaderRaft, role: 'follower', progress: [] };

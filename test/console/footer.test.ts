@@ -1,4 +1,4 @@
-/** The footer against the keys: what it names, it names truly. */
+/** Every key that the footer names works as the footer says. */
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { keyLabel } from '../../console/keys.js';

@@ -9,7 +9,7 @@ export function frameOf(state: State): string {
   return stripVTControlCharacters(renderToString(<Screens state={state} />, { columns: state.size.columns }));
 }
 
-/** What is wrong with the form of a frame: lines too wide, too many or too few of them. */
+/** Faults in the form of a frame: lines too wide, too many or too few of them. */
 export function formFaults(
   frame: string,
   size: { readonly columns: number; readonly rows: number },

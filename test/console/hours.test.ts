@@ -1,4 +1,4 @@
-/** A console is left open for days: what it holds must not grow with what it has heard. */
+/** A console stays open for days, so its state must not grow with the messages that it hears. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Answer, Effect, Message, Request } from '../../console/state/messages.js';
@@ -22,7 +22,7 @@ const routerCount = 100;
 const routers = Array.from({ length: routerCount }, (_, index) => routerOf(`edge-${index}`));
 const nodes = ['n1', 'n2', 'n3'];
 
-/** What a cluster says in one second; every name, id and figure in it is new where in a cluster it would be. */
+/** One second of a cluster's messages. Names, ids and figures change as they would in a real cluster. */
 function heardIn(second: number): readonly Message[] {
   const commit = 20_000 + second * 5;
   const statuses = nodes.map((node): Message => {

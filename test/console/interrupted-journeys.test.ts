@@ -1,7 +1,7 @@
 /**
- * One controller becomes a cluster, and an operation outlives the terminal that it was started from and the leader that ran it:
- * all by keys, in real terminals, against real controllers. The operation is an upgrade, because it waits for whoever installs:
- * so that terminal and leader are lost in the middle of it, however fast the machine is.
+ * One controller becomes a cluster, and an operation outlives the terminal that it was started from and the leader that ran
+ * it: all by keys, in real terminals, against real controllers. The operation is an upgrade, because it waits for the
+ * installation, so terminal and leader are lost in the middle of it, however fast the machine is.
  */
 import test from 'ava';
 import { findTool } from '../support/checkout.js';

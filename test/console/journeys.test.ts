@@ -5,7 +5,7 @@ import { startCluster, type TestCluster } from '../support/cluster.js';
 import type { Terminal } from '../support/tmux.js';
 import { command, confirm, consoleOn, verified, waitMs } from './operator.js';
 
-/** An entity in the operator's editor; while it lies there, somebody else changes it too. */
+/** Edits an entity in the operator's editor, while another client changes it too. */
 async function editByKeys(terminal: Terminal, cluster: TestCluster): Promise<void> {
   const entity = { kind: 'service', id: 'billing' };
   await cluster.api.request('model.create', { ...entity, name: 'billing', tags: { zone: 'old' } });

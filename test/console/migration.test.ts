@@ -1,4 +1,4 @@
-/** What the console offers where one controller serves alone. */
+/** The console's offers for a standalone controller. */
 import test from 'ava';
 import { offersOf } from '../../console/state/actions/offers.js';
 import { freshState, healthyState, startAt, stateAfter, statusOf, tick } from './fixtures.js';

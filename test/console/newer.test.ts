@@ -1,6 +1,6 @@
 /**
- * A console that is older than the controllers: during an upgrade that is the rule. What it does not know is shown as what it
- * is called, and takes nothing else from the screen.
+ * A console that is older than the controllers, as is usual during an upgrade, shows unknown things by their names and keeps
+ * the rest of the screen.
  */
 import test from 'ava';
 import { titleOf } from '../../console/cli/commands/operations/operation-flow.js';

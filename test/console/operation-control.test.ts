@@ -1,4 +1,4 @@
-/** Cancelling what runs and letting go on what failed: what each answer leads to. */
+/** The dialogs that cancel a running operation and resume a failed one, with each possible answer. */
 import test from 'ava';
 import { dialogOf } from '../../console/state/actions/workflow.js';
 import type { Message, Request } from '../../console/state/messages.js';

@@ -1,4 +1,4 @@
-/** Operations beside the cluster's health: what is under way or failed is said, and no advice stands in its way. */
+/** Health names running and failed operations, and gives no advice that would disturb them. */
 import test from 'ava';
 import { withOperation } from '../../console/state/words/operation-reasons.js';
 import type { Reason } from '../../messaging/health/reasons.js';

@@ -1,4 +1,4 @@
-/** What an operator does at the console, in the words of the journeys. */
+/** An operator's actions at the console, shared by the journeys. */
 import type { TestCluster } from '../support/cluster.js';
 import { quorateMain } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -6,7 +6,7 @@ import { startTerminal, type Terminal } from '../support/tmux.js';
 
 export const waitMs = 30_000;
 
-/** What stands on the screen when an operation has reached its goal. */
+/** The text on screen after a successful operation. */
 export const verified = /Done in cluster [^,]+, and verified by \d checks?/u;
 
 /** The console on a cluster, as an operator starts it. */

@@ -1,4 +1,4 @@
-/** Whatever is said and pressed, in whatever order: there is always a screen, and it fits. */
+/** After any sequence of messages and keys, the console draws a screen that fits. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { bindings } from '../../console/keys.js';
@@ -178,7 +178,7 @@ const randomError = (random: Random): WireError => ({
   remedy: pick(random, oddTexts),
 });
 
-/** What a controller might answer to each verb. */
+/** A possible answer of a controller for each verb. */
 function answersOf(random: Random): Record<Request['verb'], () => unknown> {
   const operation = () => pick(random, [runningJoin, doneJoin, failedJoin]);
   return {
@@ -247,7 +247,7 @@ function randomAnswer(random: Random, request: Request): Message {
   return { type: 'answer', verb: request.verb, request, outcome } as Answer;
 }
 
-/** What leads into dialogs, and through them: keys at random hardly ever get there. */
+/** Keys that lead into and through dialogs, which random keys hardly ever reach. */
 function purposeful(random: Random, state: State, asked: Request[]): readonly Message[] {
   const { overlay } = state.view;
   const confirmed = (word: string) => [...keys('ctrl-u'), ...typing(word), ...keys('enter')];
@@ -320,7 +320,7 @@ function randomMessage(random: Random, state: State, asked: Request[]): Message 
   return request === undefined ? { type: 'tick', now: state.now + 100 } : randomAnswer(random, request);
 }
 
-/** What an editor might leave, also for a dialog that is gone. */
+/** A possible result of the editor, also for a dialog that was closed. */
 function randomEdited(random: Random, state: State): Message {
   const { overlay } = state.view;
   const number = overlay?.kind === 'change' ? overlay.number : 1;
@@ -353,7 +353,7 @@ const seeds = beginnings.length;
 const messagesPerSeed = 144;
 const framesPerSeed = 12;
 
-/** What was told and what was drawn, over all seeds. */
+/** The messages and screens reached over all seeds. */
 const reached = new Set<string>();
 const shownIn = ({ view: { places, overlay } }: State): readonly string[] => [
   `screen ${places.at(-1)?.screen}`,

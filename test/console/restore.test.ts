@@ -1,4 +1,4 @@
-/** From a snapshot on a controller to the checks of a restore: what each answer leads to. */
+/** The dialog from choosing a snapshot to the checks of a restore, with each possible answer. */
 import test from 'ava';
 import { dialogOf } from '../../console/state/actions/workflow.js';
 import { preparingOf, snapshotRows } from '../../console/state/data/snapshots.js';

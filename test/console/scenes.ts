@@ -120,7 +120,7 @@ const resumed: Operation = {
   ],
 };
 
-/** One that failed is to go on. */
+/** A failed operation is about to be resumed. */
 function resuming(size: Size): State {
   const asked = stateAfter(healthyState(size), { type: 'operation', operation: failedJoin }, ...keys('6', 'a', '1'));
   const number = dialogOf(asked)?.number ?? 0;
@@ -257,7 +257,7 @@ tags: { team: payments, tier: "1" }
 spec: { address: "billing.internal:8443", roleAttributes: [internal, 請求] }
 `;
 
-/** What the operator wrote, before its name is typed. */
+/** The operator's edit, before the confirmation is typed. */
 function edited(size: Size, text = editedText): State {
   const editing = stateAfter(entityShown(size), ...keys('e'));
   const number = changeOf(editing)?.number ?? 0;

@@ -1,4 +1,4 @@
-/** What a screen reader is given: sentences in their order, nothing that is only to be looked at. */
+/** A screen reader gets sentences in reading order, without decoration. */
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import test from 'ava';
@@ -9,7 +9,7 @@ import { wrap } from '../../console/state/words/text.js';
 import { degradedState, healthyState, keys, size, stateAfter, statusOf, tick } from './fixtures.js';
 import { scenes } from './scenes.js';
 
-/** What reaches the terminal for each of these states, one after the other. */
+/** The terminal output for each of these states in turn. */
 async function written(states: readonly State[]): Promise<readonly string[]> {
   const stdout = Object.assign(new PassThrough(), { columns: 80, rows: 24, isTTY: true });
   const frames: string[] = [];

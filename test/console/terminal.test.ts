@@ -1,4 +1,4 @@
-/** What a real terminal makes of what the console writes. */
+/** The console's output in a real terminal. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -109,7 +109,7 @@ withTmux('an editor has the terminal as it was, and every line that is typed int
   await terminal.waitForText(/^▸ ci-cache/mu);
 });
 
-/** What the environment says of the terminal, and the colours that then reach it. */
+/** Environments, and the colours that reach the terminal in each. */
 const colors: Readonly<Record<string, readonly [env: Readonly<Record<string, string>>, form: RegExp | null]>> = {
   'all colours': [{ FORCE_COLOR: '3' }, /\[[\d;]*[34]8;2;\d/u],
   'the table of 256': [{ FORCE_COLOR: '2' }, /\[[\d;]*[34]8;5;\d/u],

@@ -1,4 +1,4 @@
-/** What a terminal can show, and what it is told to show. */
+/** Themes, and the colours that each kind of terminal gets. */
 import test from 'ava';
 import { nearestIndexed } from '../../console/indexed-colors.js';
 import { colorDepths, type Looks, themeFor, themeNames, themeOfTerminal } from '../../console/theme.js';
@@ -80,7 +80,7 @@ function seen(light: Rgb): Rgb {
   return [116 * y - 16, 500 * (x - y), 200 * (y - z)];
 }
 
-/** What those see who have no receptors of one kind: Machado, Oliveira and Fernandes, 2009. */
+/** Matrices that simulate colour blindness: Machado, Oliveira and Fernandes, 2009. */
 const eyes: Readonly<Record<string, readonly Rgb[]>> = {
   'all receptors': [
     [1, 0, 0],

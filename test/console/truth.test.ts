@@ -1,4 +1,4 @@
-/** What the screens say is what was heard: what is old says how old it is, and what nobody said is not made up. */
+/** Screens show only facts that were heard, and give the age of outdated ones. */
 import test from 'ava';
 import type { Message } from '../../console/state/messages.js';
 import type { State } from '../../console/state/state.js';

@@ -44,7 +44,7 @@ async function start(
   await demo.waitForLog('"type":"ready"', startMaxMs);
   const [ready] = printed<Ready>(demo, 'ready');
   if (ready === undefined) throw new Error('unreachable');
-  // Whatever this test finds out, nothing may be left after it.
+  // Leave no process behind, even if the test fails.
   for (const pid of Object.values(ready.pids)) endWithUs(pid);
   return { demo, ready, env };
 }

@@ -1,4 +1,4 @@
-/** What `npm run hosts` holds the product to, for each way of cutting three hosts from each other. */
+/** The expectations of `npm run hosts` for each partition of three hosts. */
 import test from 'ava';
 import { allCases, caseNamed } from '../hosts/cases.js';
 

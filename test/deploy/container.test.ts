@@ -1,4 +1,4 @@
-/** The container file: what it names is there, and its question for health is answered as it should be. No image is built here. */
+/** The files that the container file names exist, and its health check works. No image is built here. */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import path from 'node:path';

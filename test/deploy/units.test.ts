@@ -1,4 +1,4 @@
-/** The units of systemd: what they promise is in them; and where systemd is, it reads them itself. */
+/** The systemd units contain the documented settings. Where systemd is installed, it checks them too. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -9,7 +9,7 @@ import { runProcess } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const analyze = ['/usr/bin/systemd-analyze', '/bin/systemd-analyze'].find(existsSync);
-/** Of 10; what systemd calls "OK" ends at 5. */
+/** On a scale of 10, where systemd calls up to 5 "OK". */
 const exposureMax = 2;
 
 for (const [name, command] of [
@@ -34,7 +34,7 @@ for (const [name, command] of [
   const verify = analyze === undefined ? test.skip : test;
   verify(`${name}: systemd finds nothing wrong, and little that it exposes`, async (t) => {
     const unit = path.join(temporaryDirectory('unit'), `quorate-${name}.service`);
-    // It asks whether the program is there.
+    // systemd checks that the program exists.
     writeFileSync(unit, text.replace('/usr/bin/quorate', process.execPath));
     const verified = await runProcess(analyze ?? '', ['verify', '--man=no', unit], { timeoutMs: 60_000 });
     t.is(verified.code, 0, verified.stderr);

@@ -1,4 +1,4 @@
-/** docs/operations.md tells an operator what each alarm means and what to do, and of no alarm that does not exist. */
+/** docs/operations.md explains every alarm with its remedy, and names no other alarm. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** What the documents tell people to type and to write is what the program takes: each command line, each config file. */
+/** The program accepts every command line and config file in the documents. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -36,7 +36,7 @@ function wordsOf(line: string): readonly string[] {
   return [...line.matchAll(/(?:'[^']*'|"[^"]*"|[^\s'"])+/g)].map(([word]) => word.replace(/['"]/g, ''));
 }
 
-/** What is wrong with it, or null. What is left out may come from elsewhere. */
+/** The refusal of these settings, or null. Missing settings are allowed, because they may come from elsewhere. */
 function refusalOf(settings: SettingTable, sources: Sources): string | null {
   const given = Object.fromEntries(
     Object.entries(settings).filter(

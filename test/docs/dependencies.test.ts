@@ -17,7 +17,7 @@ const { dependencies, optionalDependencies, devDependencies, allowScripts } = z
     allowScripts: z.record(z.string(), z.boolean()),
   })
   .parse(JSON.parse(read('package.json')));
-/** What the build put into the program is not installed with it. */
+/** Bundled packages are not installed as dependencies. */
 const bundled = z.array(z.string()).parse(JSON.parse(read('dist/bundled.json')));
 const running = new Set([
   ...Object.keys({ ...dependencies, ...optionalDependencies }),

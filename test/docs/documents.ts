@@ -128,7 +128,7 @@ const fromRouters: readonly string[] = [
 
 const tables = new SchemaTables(named, identifierPattern.source);
 
-/** Of what is read, not sent: for documents of their own. */
+/** The table of a schema as a reader sees it, for other documents. */
 export function tableOf(source: string, schema: z.ZodType): string {
   return table(source, schema, 'output');
 }

@@ -1,5 +1,5 @@
 /**
- * The examples of docs/protocol.md: what a real cluster said, between `<!-- captured: SCHEMA WHAT -->` and `<!-- end -->`.
+ * The examples of docs/protocol.md: messages of a real cluster, between `<!-- captured: SCHEMA WHAT -->` and `<!-- end -->`.
  * `npm run docs -- --examples` captures them anew; `fresh.test.ts` holds each against its schema.
  */
 import { randomUUID } from 'node:crypto';

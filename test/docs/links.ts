@@ -62,7 +62,7 @@ export function anchorsIn(text: string): ReadonlySet<string> {
   return anchors;
 }
 
-/** Where somebody's machine or workplace shows. */
+/** Finds paths and names of a developer's machine. */
 export function tracesOfTheWorkplace({ name, text }: Document): readonly string[] {
   const traces = [/\/(?:work|home|Users|root)\/[a-z]\S*/g, /\/tmp\/\S+/g, /\bfarm-\w+/g];
   return traces.flatMap((trace) => [...text.matchAll(trace)].map(([found]) => `${name}: ${found}`));

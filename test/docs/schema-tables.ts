@@ -4,7 +4,7 @@ import path from 'node:path';
 import * as z from 'zod';
 import { checkoutRoot } from '../support/checkout.js';
 
-/** What of JSON Schema zod writes for ours. */
+/** The part of JSON Schema that zod writes for our schemas. */
 interface Node {
   readonly $ref?: string;
   /** Says what it is where its form does not. */
@@ -54,7 +54,7 @@ export class SchemaTables {
 
   /**
    * Rows for every field, nested ones as `outer.inner`. `source`: the name of the schema in the source, where its comments
-   * stand. `io`: what may be left out in a request is always there in a result.
+   * stand. `io`: a field with a default is optional in a request, and always present in a result.
    */
   of(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
     const known = this.#named.find((each) => each.schema === schema);
@@ -168,10 +168,7 @@ export function link(title: string): string {
   return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
 }
 
-/**
- * The comments above the fields, as `schema.field`. Schemas hold none themselves: what the source says is read from it, so
- * that nothing is said twice.
- */
+/** The comments above the fields, by `schema.field`. They are read from the source, so that each is written once. */
 function commentsInSchemas(): ReadonlyMap<string, string> {
   const messaging = path.join(checkoutRoot, 'messaging');
   const files = [

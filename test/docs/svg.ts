@@ -21,7 +21,7 @@ export interface PictureOptions {
   readonly columns: number;
   readonly rows: number;
   readonly title: string;
-  /** What is to be seen, for those who do not see it. */
+  /** The picture's alternative text. */
   readonly description: string;
 }
 

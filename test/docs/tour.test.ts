@@ -17,7 +17,7 @@ function tourLines(): readonly string[] {
   return [...tour.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].flatMap(([, block = '']) => block.trimEnd().split('\n'));
 }
 
-/** What the reader does beside typing the line: confirms by name, ends what watches. And what the reader then sees. */
+/** The reader's further input after a line (a confirmation, an interrupt), and the expected output. */
 interface Expectation {
   readonly line: RegExp;
   readonly see: RegExp;
@@ -104,7 +104,7 @@ async function typeLine(
     return eventually(
       async () => {
         const screen = await terminal.capture();
-        // What draws in place may have cleared the screen.
+        // A command that redraws may have cleared the screen.
         shown = screen.length < from ? screen : screen.slice(from);
         return wanted.test(shown) && shown;
       },
@@ -136,7 +136,7 @@ function demoPids(home: string): readonly number[] {
   return readdirSync(folder).map((name) => Number(readFileSync(path.join(folder, name), 'utf8')));
 }
 
-/** Only what is still ours: an id whose process has ended may be somebody else's by now. */
+/** Kills a process only if this test started it, because its id may have been reused. */
 function endIfOurs(pid: number): void {
   if (isAlive(pid) && commandLineOf(pid).includes(checkoutRoot)) process.kill(pid, 'SIGKILL');
 }

@@ -64,7 +64,7 @@ test.serial(
     const cluster = await startCluster({ controllers: 3 });
     const [one = '', other = ''] = await cluster.followers();
     const leader = await cluster.leader();
-    // What is stored and acknowledged by one of them only, with the leader, and not known to it to be committed.
+    // Make an entry that only the leader and one follower hold, and that the follower does not know to be committed.
     await cluster.stop(other);
     const load = startLoad(cluster.api, 8);
     await load.progress(200);

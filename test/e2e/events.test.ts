@@ -1,4 +1,4 @@
-/** What is published, by real controllers: one publisher, no change missing, and the names that readers of OpenZiti's events know. */
+/** Events of real controllers: one publisher, no change missing, and the names that readers of OpenZiti's events know. */
 import test from 'ava';
 import { formatPosition, type QuorateEvent } from '../../messaging/index.js';
 import { startCluster } from '../support/cluster.js';

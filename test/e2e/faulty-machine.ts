@@ -1,6 +1,6 @@
 /**
- * Loaded before a controller, it makes the machine look as `QUORATE_TEST_MACHINE` says: what a check measures is then measured
- * on a real controller by the real code, and not handed in.
+ * Loaded before a controller to fake the machine that `QUORATE_TEST_MACHINE` describes, so that checks run the real
+ * measuring code.
  */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';

@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
-/** What a join asks for; then what is left of it. */
+/** The free space that a join requires, and the space left afterwards. */
 const joinBytes = 300 << 20;
 const diskBytes = 24 << 20;
 const timeoutMs = 90_000;
@@ -89,7 +89,7 @@ async function writeUntilRefused(cluster: TestCluster, isEnough: (code: string) 
 
 async function doctorIsContent(cluster: TestCluster, disks: ReadonlyMap<string, SmallDisk>): Promise<void> {
   for (const [id, disk] of disks) {
-    // It also asks for room.
+    // This step requires free space too.
     disk.resize(joinBytes);
     await cluster.stop(id);
     const { code, stdout } = await runQuorate(['doctor', '--data-dir', cluster.node(id).dataDirectory]);
@@ -97,7 +97,7 @@ async function doctorIsContent(cluster: TestCluster, disks: ReadonlyMap<string, 
   }
 }
 
-/** The leader's disk is full: it keeps running, somebody else leads, and no writer notices. */
+/** The leader's disk is full: it keeps running, another member leads, and no writer notices. */
 async function leaderIsFull(): Promise<void> {
   const { cluster, disks } = await clusterOnSmallDisks(3);
   const events: string[] = [];
@@ -177,8 +177,8 @@ async function allAreFull(): Promise<void> {
 }
 
 /**
- * The disks fill up one after the other. With the second the cluster takes no writes: they are refused at once, and whoever
- * looks is told so. Reads are served until the last, also by a leader that was elected among full disks.
+ * The disks fill up one after the other. With the second the cluster takes no writes: they are refused at once, and the
+ * status says so. Reads are served until the last, also by a leader that was elected among full disks.
  */
 async function oneAfterTheOther(): Promise<void> {
   const { cluster, disks } = await clusterOnSmallDisks(3, { nodeArguments: ['--http', '127.0.0.1:0'] });
@@ -199,7 +199,7 @@ async function oneAfterTheOther(): Promise<void> {
     assert.ok(performance.now() - began < timeoutMs / 2, 'it is refused at once');
     await read();
   }
-  // What a new leader needs to begin its term they may still take; then nothing more.
+  // Full members may still store a new leader's first entry, and nothing after it.
   const stored = (): readonly (number | undefined)[] => full.map((id) => cluster.statuses().get(id)?.raft?.lastIndex);
   const term = (): number => Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
   await cluster.waitUntil(
@@ -269,7 +269,7 @@ async function removalIsRefused(cluster: TestCluster, id: string): Promise<void>
   );
 }
 
-/** Only the model's disk is full, the log has room: what was applied comes again from the log. */
+/** Only the model's disk is full, so the lost changes are applied again from the log. */
 async function modelIsFull(): Promise<void> {
   const { cluster, disks } = await clusterOnSmallDisks(3);
   const leader = await cluster.leader();
@@ -316,7 +316,7 @@ function renameIfThere(from: string, to: string): void {
   }
 }
 
-/** One that serves alone has nobody to hand over to: writes are refused, reads are served, and with room it goes on. */
+/** A standalone controller with a full disk refuses writes, serves reads, and goes on once there is room. */
 async function standaloneIsFull(): Promise<void> {
   const { cluster, disks } = await clusterOnSmallDisks(1, { standalone: true });
   const { api } = cluster;
@@ -334,7 +334,7 @@ async function standaloneIsFull(): Promise<void> {
   for (const disk of disks.values()) disk.free();
   await writeWithRoom(cluster);
   await cluster.waitUntil(() => !alarmed(cluster, 'n1'), 'no alarm any more');
-  // What was refused is nowhere, and what was acknowledged is there after it died, too.
+  // Refused writes left no trace, and acknowledged writes survive a kill.
   await cluster.kill('n1');
   await cluster.restart('n1');
   const isBack = async () => (await api.request('status.get', {}, { node: 'n1' })).state === 'standalone';

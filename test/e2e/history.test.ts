@@ -1,4 +1,4 @@
-/** What happened, asked for afterwards: the controllers remember it over kills, restarts and changes of leader. */
+/** The history of events survives kills, restarts and changes of leader. */
 import test from 'ava';
 import { type QuorateEvent, readHistory, readIncidents } from '../../messaging/index.js';
 import { startCluster } from '../support/cluster.js';

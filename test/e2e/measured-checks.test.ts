@@ -1,6 +1,6 @@
 /**
- * What a join measures and tries, on real controllers: each candidate is wrong in one thing, and exactly the check of that
- * thing does not pass. That every check judges rightly what was measured: `test/workflows/checks.test.ts`.
+ * The checks of a join on real controllers: each candidate has one fault, and exactly the check for it does not pass.
+ * `test/workflows/checks.test.ts` tests how each check judges its facts.
  */
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot } from '../support/checkout.js';
@@ -25,7 +25,7 @@ interface Candidate {
   readonly machine?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly args?: readonly string[];
-  /** Of the sentence that is said. */
+  /** The expected sentence of the finding. */
   readonly says: RegExp;
 }
 

@@ -182,7 +182,7 @@ test.serial(
       ...more,
     ];
     const alone = await startQuorate(argumentsFor(elsewhere.url, '--bootstrap'), { name: 'n9' });
-    // It is in use, and not only just begun.
+    // Wait until that cluster is fully in use.
     await alone.waitForLog('raised a feature gate');
     await alone.stop();
     const refused = await runQuorate(argumentsFor(here.url));
@@ -207,7 +207,7 @@ test.serial(
     t.like(one?.alarms, { 0: { code: 'foreign-cluster' }, length: 1 });
     t.regex(one?.alarms[0]?.message ?? '', /n9/);
 
-    // What is asked of the leader is answered by one, and done by one.
+    // Only one of the two leaders answers a request and carries it out.
     const servicesOf = async (node: string): Promise<number | undefined> =>
       (await cluster.api.request('status.get', {}, { node })).storage?.entities['service'];
     for (let number = 0; number < 20; number += 1)

@@ -1,6 +1,6 @@
 /**
  * The controller is ended with SIGKILL at each step of a migration and of the way back, while writers write and a router
- * follows: it starts as what it was, or as what it becomes, whole, and the operation goes on to its end.
+ * follows: it starts intact in its old or its new mode, and the operation goes on to its end.
  */
 import test from 'ava';
 import { type ApiClient, createApiClient, newRequestId, openConnection } from '../../messaging/index.js';
@@ -16,7 +16,7 @@ import { startLoad } from './load.js';
  * others `npm run kill:workflows` kills.
  */
 const all = process.env['QUORATE_MIGRATION_STEPS'] === 'all';
-/** Before the commit it starts as what it was; from then on as what it becomes. */
+/** The controller starts in its old mode before the commit, and in its new mode after it. */
 const stepsBefore = all ? ['back-up', 'pause-writes', 'last-INDEX', 'copy'] : ['copy'];
 const stepsAfter = all
   ? ['commit', 'exchange', 'done', 'routers-follow', 'resume-writes', 'routers-arrived']

@@ -24,7 +24,7 @@ async function begin(): Promise<TestCluster> {
   return cluster;
 }
 
-/** Both ends: what was acknowledged to writers, and what each router has applied. */
+/** Compares the acknowledged writes with the changes that each router applied. */
 async function nothingLost(t: ExecutionContext, cluster: TestCluster, load: Load): Promise<void> {
   t.deepEqual(load.failures, []);
   const acknowledged = new Set(load.acknowledged.map(({ id }) => id));
@@ -58,7 +58,7 @@ async function nothingLost(t: ExecutionContext, cluster: TestCluster, load: Load
   }
 }
 
-/** What a client that does not try again is answered when it writes in the pause. */
+/** The answer to a write without retries during the pause. */
 async function answeredInPause(cluster: TestCluster) {
   const subject = subjectsOf(cluster.name).api('leader', 'raw', 'model.create');
   let number = 0;
@@ -106,7 +106,7 @@ test.serial(
     const first = (await cluster.api.request('status.get', {}, { node: 'n1' })).position;
     t.is(first?.indexType, 'raft');
     t.is(first?.timeline.epoch, 2);
-    // Of writers side by side, answers overtake each other by a few indexes; the count that begins anew falls by hundreds.
+    // Answers to parallel writers overtake each other by a few indexes; a new count falls by hundreds.
     const indexes = load.acknowledged.map(({ index }) => index);
     const anew = indexes.findIndex((index, place) => place > 0 && index < (indexes[place - 1] ?? 0) - 100);
     t.true(anew > 0, 'raft indexes are smaller than the legacy ones before them');

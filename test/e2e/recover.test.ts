@@ -82,7 +82,7 @@ test.serial(
     await leads(cluster, 'n4');
     const late = await write(cluster, 'late', 5);
 
-    // It is durable: they start as removed, without hearing anybody.
+    // The removal is durable: they start as removed without hearing another controller.
     await cluster.stop('n4');
     await Promise.all(['n1', 'n2', 'n3', 'n5'].map((id) => cluster.restart(id)));
     await cluster.waitUntil(
@@ -94,7 +94,7 @@ test.serial(
     await leads(cluster, 'n4');
     await holds(t, cluster, 'n4', [...before, ...after, ...late]);
 
-    // It grows again, and the router has followed into the new timeline.
+    // The cluster grows again, and the router has followed into the new timeline.
     await cluster.startBlank('n6');
     await cluster.join('n6');
     await cluster.waitUntil((statuses) => statuses.get('n6')?.state === 'member', 'n6 to be a member');
@@ -124,7 +124,7 @@ test.serial(
     await leads(cluster, 'n3');
     const after = await write(cluster, 'after', 5);
     await cluster.kill('n3');
-    // Nobody is there to tell them: they are a majority, and elect.
+    // With no controller to tell them of the recovery, they form a majority and elect a leader.
     await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
     await cluster.waitUntil(
       (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),

@@ -48,7 +48,7 @@ test.serial('a dead member is replaced by a blank one under load; when it comes 
   await cluster.end();
 });
 
-/** The record is looked at until this step runs; then whoever runs the operation is killed. */
+/** Waits until this step runs, then kills the controller that runs the operation. */
 async function killAtStep(cluster: TestCluster, id: string, step: string): Promise<string | undefined> {
   const record = await eventually(
     async () => {
@@ -71,7 +71,7 @@ async function killedAt(t: ExecutionContext, step: string): Promise<void> {
   const { id } = await cluster.api.request('operation.start', { workflow: 'replace', node: old, with: 'n4' });
   const killed = await killAtStep(cluster, id, step);
   t.log(`${step}: killed ${killed ?? 'nobody: it was over'}`);
-  // Of three, one is dead: it comes back as a supervisor would let it.
+  // Restart the killed controller, as a supervisor would.
   if (killed !== undefined) await cluster.restart(killed);
   const ended = await eventually(
     async () => {

@@ -43,7 +43,7 @@ function argumentsFor(situation: Situation, directory: string): readonly string[
   ];
 }
 
-/** What the controller says that it has started as. */
+/** The words that a controller logs for each kind of start. */
 const startedAs: Readonly<Record<Exclude<StartAction, 'recover'>, string>> = {
   'start-blank': 'blank',
   bootstrap: 'bootstrap',

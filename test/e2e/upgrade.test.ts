@@ -34,7 +34,7 @@ const newer: Launch = {};
 const ids = ['n1', 'n2', 'n3'];
 const patienceMs = 60_000;
 
-/** What routers are told and say, from the first moment: the promises are judged by it at the end. */
+/** Records all messages to and from routers, by which the promises are judged at the end. */
 class Witness {
   readonly listsWithout: unknown[] = [];
   readonly events: QuorateEvent[] = [];
@@ -77,7 +77,7 @@ function fileOf(cluster: TestCluster, router: string): string {
   return path.join(cluster.router(router).dataDirectory, endpointFileName);
 }
 
-/** The list that a router keeps on disk: what it would find its way with if all else were gone. */
+/** The list of controllers that a router keeps on disk. */
 function keptBy(cluster: TestCluster, router: string): readonly { readonly id: string }[] {
   const file = JSON.parse(readFileSync(fileOf(cluster, router), 'utf8')) as { list: unknown };
   return endpointListSchema.parse(file.list).controllers;
@@ -164,7 +164,6 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   await cluster.agrees(patienceMs);
   await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
 
-  // What the witness saw.
   t.true(witness.lists > 0);
   t.deepEqual(witness.listsWithout, [], 'no list without a controller was ever sent');
   const offline = witness.events.filter(
@@ -246,7 +245,7 @@ async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node
   t.is(ended.state, 'done', JSON.stringify(ended.error));
 }
 
-/** A gate is never lowered: who does not understand it is neither joined nor started, and says why. */
+/** A gate is never lowered, so an older controller can neither join nor start, and says why. */
 async function whatIsOlderStaysOut(t: ExecutionContext, cluster: TestCluster): Promise<void> {
   const [member = 'n3'] = await cluster.followers();
   await cluster.restart(member, { env: { QUORATE_PROTOCOL_MAX: '1' } });

@@ -1,4 +1,4 @@
-/** The file of an export: what is written is read again, and what is not whole or was changed is noticed. */
+/** An export file can be read back, and a truncated or changed one is noticed. */
 import test from 'ava';
 import { parse } from 'yaml';
 import { isExport, makeExport, parseFile, readExport, writeExport } from '../../console/exchange/export-file.js';

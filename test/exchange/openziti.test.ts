@@ -1,4 +1,7 @@
-/** What of OpenZiti's export is taken, what is left out and why, and that nothing opens more than it did there. */
+/**
+ * The import of OpenZiti's export: the entities taken, those left out with a reason, and that no policy grants more than it
+ * did there.
+ */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
 import { parseFile } from '../../console/exchange/export-file.js';

@@ -12,9 +12,9 @@ import { targetNames } from './targets.js';
 
 const messages = 1_500;
 const flood = 8_000;
-/** Of one sender: a small part of what a controller can do, so that it is seen to hold. */
+/** The limit for one sender, far below a controller's capacity, so that the test reaches it. */
 const requestsPerSecond = 300;
-/** What one reading of the flood looks through, and how many there are: many seconds of work, if they were done at once. */
+/** The entities that each read of the flood scans, and the number of reads: together many seconds of work. */
 const entities = 2_500;
 const readings = 8_000;
 const writesInFlood = 10;
@@ -35,7 +35,7 @@ test.serial(
     for (const line of describeFuzz(report)) t.log(line);
     t.deepEqual(report.problems, []);
     t.true(report.rejected > messages / 20);
-    // What is heavy never stands before a vote: that is what three connections are for.
+    // Bulk traffic never delays a vote, because they use different connections.
     for (const node of ['n1', 'n2', 'n3']) {
       const own = subjectsOf('test');
       const patterns = [own.raftTo(node, 'control'), own.raftTo(node, 'bulk'), own.apiTo(node)];
@@ -51,7 +51,7 @@ test.serial(
   },
 );
 
-/** What the table of permissions lets those who take part listen to; the registrar has a test of its own (test/security). */
+/** The subjects that the permissions let each participant subscribe to. test/security covers the registrar. */
 function listeningBy(controller: string): readonly string[] {
   const roles = [
     { role: 'controller', name: controller },
@@ -119,7 +119,7 @@ test.serial(
       attacker.publish(subjects.routerRequest('edge-9', 'sync'), '{}', { reply: '_INBOX.flood.routers' });
       if (place % 5_000 === 0) await attacker.flush();
     }
-    // Somebody else is answered meanwhile.
+    // Another sender is answered meanwhile.
     const { entity } = await cluster.api.request(
       'model.create',
       { kind: 'service', name: 'in-the-flood' },
@@ -148,8 +148,8 @@ test.serial(
 );
 
 /**
- * Each is dear (it looks through thousands of entities and finds none) and short, and comes from a sender of its own, so that
- * the limits of senders keep none of them out: what keeps the leader is only that a turn of its event loop has a bound.
+ * Each request is short but costly (it scans thousands of entities), and has its own sender, so no rate limit applies. Only
+ * the bound on a turn of the event loop keeps the leader in office.
  */
 test.serial('a flood of readings that take seconds together: no election, and others are answered in it', async (t) => {
   t.timeout(300_000);

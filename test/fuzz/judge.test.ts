@@ -1,4 +1,4 @@
-/** What `npm run fuzz` calls wrong: with made-up figures, so that it is seen to say so. */
+/** Made-up figures show that the judge of `npm run fuzz` reports each kind of fault. */
 import test from 'ava';
 import { creepMaxBytes, growthMaxBytes, judgeLog, judgeMemory } from './judge.js';
 import { anySubjectOf, reaches } from './listeners.js';

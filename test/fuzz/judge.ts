@@ -1,11 +1,10 @@
-/** What memory and logs of a process under hostile messages may be. Pure. */
+/** Limits on the memory and log of a process under hostile messages. Pure. */
 
 /** More than this above where it began is too much, at any moment: the heap may have 256, the rest is what was just read. */
 export const growthMaxBytes = 400 * 1024 * 1024;
-/** Of what the heap holds: more than this between the second fifth of a run and its last is a leak. What is filled once is
- * full by then. */
+/** Growth of the retained heap between the second fifth of a run and the last that counts as a leak. Caches are full by then. */
 export const creepMaxBytes = 16 * 1024 * 1024;
-/** With fewer samples, what grows is what is filled once. */
+/** With fewer samples, caches are still filling. */
 const samplesMin = 400;
 
 /** The same line is written at most once a second: so often, and a few times more at the edges of seconds. */

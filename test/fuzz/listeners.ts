@@ -1,6 +1,6 @@
 /**
- * Who listens where, asked of the nats-server itself: a subscription that nobody thought of is found too, and what was sent
- * counts only where it was delivered.
+ * A subscription as the nats-server lists it. Asking the server finds forgotten subscriptions, and counts only delivered
+ * messages.
  */
 
 export interface Listener {
@@ -18,7 +18,7 @@ interface Connections {
   }[];
 }
 
-/** Of all connections but those of the test itself. */
+/** The subscriptions of all connections except the test's own. */
 export async function listenersOf(monitorUrl: string, ownNames: readonly string[]): Promise<readonly Listener[]> {
   const answer = await fetch(`${monitorUrl}/connz?subs=detail&limit=1000`);
   const { connections } = (await answer.json()) as Connections;
@@ -29,7 +29,7 @@ export async function listenersOf(monitorUrl: string, ownNames: readonly string[
     );
 }
 
-/** Whether a message on `subject` reaches whoever listens to `pattern`. */
+/** Whether `subject` matches the subscription `pattern`. */
 export function reaches(subject: string, pattern: string): boolean {
   const [said, heard] = [subject.split('.'), pattern.split('.')];
   const rest = heard.indexOf('>');
@@ -45,7 +45,7 @@ export function anySubjectOf(pattern: string): string {
     .join('.');
 }
 
-/** Each pattern that somebody listens to, once. */
+/** The subscribed patterns, each once. */
 export function patternsOf(listeners: readonly Listener[]): readonly string[] {
   return [...new Set(listeners.map(({ pattern }) => pattern))].sort((a, b) => (a < b ? -1 : 1));
 }

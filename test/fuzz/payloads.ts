@@ -1,4 +1,4 @@
-/** What a hostile sender may put into a message: from a seed, so that a run can be repeated. */
+/** Hostile payloads, drawn from a seed so that a run can be repeated. */
 import { encode } from '@msgpack/msgpack';
 import type { Random } from '../support/random.js';
 
@@ -18,7 +18,7 @@ export const payloadKinds = [
 ] as const;
 export type PayloadKind = (typeof payloadKinds)[number];
 
-/** How often each is drawn; what is large is rare, or the run would measure the network. */
+/** The weight of each kind. Large payloads are rare, or the run would measure the network. */
 const weights: Readonly<Record<PayloadKind, number>> = {
   'random-bytes': 180,
   'wrong-shape-json': 160,
@@ -143,7 +143,7 @@ export function changed(random: Random, honest: Record<string, unknown>): Record
   return { ...honest, [key]: randomValue(random) };
 }
 
-/** What was real once, with bytes exchanged, cut off, or text that is no UTF-8. */
+/** A real message with changed bytes, a missing end, or invalid UTF-8. */
 export function broken(random: Random, real: Uint8Array): Uint8Array {
   const bytes = Uint8Array.from(real);
   for (let times = random.between(1, 8); times > 0 && bytes.length > 0; times -= 1)

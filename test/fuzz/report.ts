@@ -1,4 +1,4 @@
-/** What a fuzz run came to, in lines for people. */
+/** Formats the result of a fuzz run. */
 import type { FuzzReport } from './run.js';
 
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(0)} MiB`;

@@ -1,10 +1,10 @@
 /**
- * A real cluster, with a router and those who watch it, that gets hostile messages on every subject; and what of it is
- * measured: whether every process lives, how much memory and log it takes, and whether writes go on.
+ * Sends hostile messages on every subject to a real cluster with a router and watchers. Measures whether every process
+ * lives, how much memory and log it uses, and whether writes go on.
  *
- * First each who listens is sent one message of each kind, by the list that the nats-server has of them; then all is drawn.
- * The NATS server is open: the sender may speak on every subject, as no permissions let him. What he cannot do is forge what
- * only a member knows how to say (a Raft message of this very cluster that never was): whoever can do that is a member.
+ * Each subscription that the nats-server lists first gets one message of each kind; after that, targets are random. The
+ * server has no permissions, so the sender may use every subject. It forges no valid Raft message of this cluster, because a
+ * sender that can do so is a member.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -35,7 +35,7 @@ export interface ProcessFigures {
   readonly name: string;
   readonly residentBeforeBytes: number;
   readonly residentMaxBytes: number;
-  /** What the heap holds after a collection; 0 before the first. */
+  /** Size of the heap after a collection; 0 before the first. */
   readonly retainedBytes: number;
   /** How much more the heap holds in the last fifth of the run than in the second; 0 for a short one. */
   readonly creepBytes: number;
@@ -56,13 +56,13 @@ export interface FuzzReport {
   readonly elections: number;
   /** Each subscription of each process, at the start. */
   readonly listeners: readonly Listener[];
-  /** For each pattern that somebody listens to, how many messages came while it was the target. */
+  /** Messages delivered to each subscribed pattern while it was the target. */
   readonly reached: ReadonlyMap<string, number>;
   readonly processes: readonly ProcessFigures[];
   readonly problems: readonly string[];
 }
 
-/** What a process may take: with more than that, it would end. */
+/** A process ends if its heap exceeds this. */
 const heapMebibytesMax = 256;
 const retainedHeap = new URL('../support/retained-heap.js', import.meta.url).href;
 const environment = (heapDirectory: string) => ({
@@ -74,7 +74,7 @@ const batch = 250;
 const paceMaxMs = 30_000;
 const writerMain = fileURLToPath(new URL('./writer.js', import.meta.url));
 const writeGapMaxMs = 30_000;
-/** Draws among which one is looked for that reaches somebody. */
+/** Bound on draws in search of a subject that has a subscriber. */
 const drawsMax = 5_000;
 /** One message of each kind, but for the one that the NATS server refuses. */
 const deliveredMin = payloadKinds.length - 1;
@@ -197,7 +197,7 @@ export async function runFuzz(
   const figures = processes.map(({ name, log }) => {
     const ofProcess = samples.get(name) ?? [];
     const held = retained.get(name) ?? [];
-    // What the router says of each write is what it is for.
+    // The router logs each write on purpose.
     const written = log()
       .slice(logsBefore.get(name))
       .split('\n')
@@ -222,7 +222,7 @@ export async function runFuzz(
   };
 }
 
-/** Something that reaches whoever listens there, with what is honestly said there where it is known. */
+/** A subject that matches the pattern, with a valid message for it if one is known. */
 function targetFor(pattern: string, random: Random, world: World): Target {
   for (let draw = 0; draw < drawsMax; draw += 1) {
     const target = drawTarget(random, world);
@@ -237,10 +237,7 @@ function deliveredTo(pattern: string, listeners: readonly Listener[]): number | 
   return found.length === 0 ? undefined : found.reduce((sum, { delivered }) => sum + delivered, 0);
 }
 
-/**
- * Waits until each controller has read what was sent: the run is about what is in the messages, and not about how many wait
- * in the NATS server. (Floods are a test of their own.)
- */
+/** Waits until each controller has read the sent messages. This run tests their contents; floods have their own test. */
 async function paced(connection: NatsConnection, { subjects, controllers }: World): Promise<void> {
   const body = json({ v: 1, requestId: 'fuzz-pace', params: {} });
   const asked = controllers.map((id) =>
@@ -253,7 +250,7 @@ interface Watched {
   readonly name: string;
   readonly pid: number;
   ended(): boolean;
-  /** What it wrote that nobody asked for. */
+  /** The process's log, without its regular output. */
   log(): string;
 }
 
@@ -265,7 +262,7 @@ function processesOf(cluster: TestCluster, ids: readonly string[]): readonly Wat
   );
 }
 
-/** Those who look on: the console in a terminal, and the commands that follow. All have begun when this returns. */
+/** Starts the console in a terminal and the commands that watch, and waits until all of them run. */
 async function startWatchers(cluster: TestCluster, env: ReturnType<typeof environment>) {
   const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const commands = await Promise.all([
@@ -288,12 +285,12 @@ async function startWatchers(cluster: TestCluster, env: ReturnType<typeof enviro
   const shown = { name: 'quorate-console', pid, ended: () => !isAlive(pid), log: () => '' };
   const named = commands.map((command) => ({
     ...{ name: command.name, pid: command.pid, ended: () => !command.isRunning() },
-    // Their output is what they are for; nothing of the fuzz is worth an error.
+    // Only stderr counts as log: no hostile message is worth an error.
     log: () => command.stderr(),
   }));
   return {
     processes: [...named, shown],
-    /** The console shows what is, and does what a key asks of it. */
+    /** Checks that the console shows the cluster and reacts to a key. */
     async look(): Promise<void> {
       await terminal.whenShown((screen) => screen.includes('n1'), screenWaitMs);
       terminal.press('?');

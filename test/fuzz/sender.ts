@@ -44,7 +44,7 @@ export class Recorder {
     return subjects.length === 0 ? undefined : random.pick(random.pick(subjects));
   }
 
-  /** What was really said to those who listen there. */
+  /** A real message that was captured on this pattern. */
   of(pattern: string, random: Random): Captured | undefined {
     const found = [...this.#kept.entries()].filter(([subject]) => reaches(subject, pattern));
     return found.length === 0 ? undefined : random.pick(random.pick(found)[1]);
@@ -80,7 +80,7 @@ export function say(connection: NatsConnection, random: Random, { subjects }: Wo
   connection.publish(message.subject, message.data, { reply, headers: marked });
 }
 
-/** What `kind` is when it is said to `target`; `real` is something that was said there, or somewhere. */
+/** A payload of `kind` for `target`; `real` is a captured message, if possible from that subject. */
 export function messageOf(
   kind: PayloadKind,
   random: Random,
@@ -108,7 +108,7 @@ export function messageOf(
     case 'spoofed-sender':
       return { subject, data: json({ ...honest, node: 'n1', router: 'r1', event_src_id: 'n1', from: 'n1' }) };
     case 'broken-text':
-      // Of a message of Raft nothing is changed but where it cannot be read any more: whoever can forge one is a member.
+      // Raft messages are only made unreadable, because a sender that can forge a valid one is a member.
       return isRaft(real.subject)
         ? { subject: real.subject, data: real.data.subarray(0, real.data.length - 1) }
         : { subject: real.subject, data: broken(random, real.data) };
@@ -124,7 +124,7 @@ export function isRaft(subject: string): boolean {
   return subject.split('.')[2] === 'raft';
 }
 
-/** What is waited for where the server does not refuse at once; then it is no refusal. */
+/** Time limit for the server's refusal; without one by then, the message counts as accepted. */
 const refusalMaxMs = 30_000;
 
 /** Says it without a client, which would refuse: the server has to. Returns what the server answered to the announcement. */

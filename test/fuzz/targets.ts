@@ -1,4 +1,4 @@
-/** Every subject that somebody listens on, and what is honestly said there: by the names of the table of subjects. */
+/** Every subscribed subject with a valid message for it, named as in the table of subjects. */
 import { QuorateError } from '../../messaging/errors.js';
 import { apiVerbs } from '../../messaging/schemas/api.js';
 import { lanes, routerVerbs, type Subjects } from '../../messaging/subjects.js';
@@ -7,7 +7,7 @@ import type { Random } from '../support/random.js';
 
 export interface Target {
   readonly subject: string;
-  /** What has the form that is asked for, and is harmless where it is taken for true. */
+  /** A valid message that does no harm if it is believed. */
   readonly honest: Record<string, unknown>;
 }
 
@@ -39,7 +39,7 @@ const events = [
   'no.such.event',
 ];
 const strangers = ['stranger', 'edge-9', 'x'.repeat(64)];
-/** Nothing of the fuzz is of the timeline that the cluster has: what it says of the model must be dropped. */
+/** The fuzz uses a foreign timeline, so its claims about the model must be dropped. */
 const position = { timeline: { id: 'fuzz', epoch: 1 }, indexType: 'raft', index: 1 };
 
 const someone = (random: Random, { controllers }: World): string => random.pick([...controllers, ...strangers]);
@@ -64,7 +64,7 @@ const targets: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, Draw | null>>
       random.pick(['fuzz', ...world.controllers, ...strangers]),
       random.pick(verbs),
     ),
-    // Parameters that no verb takes: what would be carried out is not hostile.
+    // No verb takes these parameters, because a request that is carried out is not hostile.
     honest: { v: 1, requestId: 'fuzz-request', params: [1] },
   }),
   apiTo: null,

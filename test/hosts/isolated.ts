@@ -1,6 +1,6 @@
 /**
- * Namespaces for the whole run: of the network, so that nothing that it makes is seen by this machine or by another run; and of
- * mounts, so that its hosts' names are its own. Whoever is not root is root in there, where the kernel lets users have that.
+ * Namespaces for the whole run: a network namespace hides it from this machine and other runs, and a mount namespace gives
+ * it its own host names. An ordinary user is root inside, if the kernel allows that.
  */
 import { spawnSync } from 'node:child_process';
 
@@ -9,7 +9,7 @@ export const insideMark = 'QUORATE_HOSTS_INSIDE';
 
 const script = 'mount -t tmpfs tmpfs /run && mkdir /run/netns && ip link set lo up && exec "$@"';
 
-/** What runs `command` in there. */
+/** The command line that runs `command` inside the namespaces. */
 export function isolated(command: readonly string[]): readonly [string, ...string[]] {
   const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
   return ['unshare', ...asRoot, '--net', '--mount', 'sh', '-c', script, 'sh', ...command];

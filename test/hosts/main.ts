@@ -1,6 +1,6 @@
 /**
- * `npm run hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three hosts
- * can be. What is promised in each is in docs/deployment.md, and is seen here or told as wrong.
+ * `npm run hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three
+ * hosts can be. Checks the behaviour that docs/deployment.md promises for each partition.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -40,7 +40,7 @@ const healMs = 60_000;
 const holdMs = Number(values.hold) * 1_000;
 /** The end of a cut, in which nobody hears an answer any more that was under way when it began. */
 const endMs = Math.min(1_000, holdMs / 2);
-/** While a cut lasts, leaders may change this often: once for whoever lost its majority, once more for the ways of NATS. */
+/** Bound on terms during a partition: one change for a leader that lost its majority, and one more while NATS reroutes. */
 const termsMax = 3;
 
 interface Outcome {

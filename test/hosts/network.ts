@@ -12,7 +12,7 @@ export type Cut = readonly [from: Host, to: Host];
 
 export const hosts: readonly Host[] = [1, 2, 3];
 export const addressOf = (host: Host): string => `10.213.77.${host}`;
-/** Whoever looks from outside: tests and their clients. Its links are never cut. */
+/** The address of the tests and their clients, whose links are never cut. */
 const outside = '10.213.77.100';
 const nowhere = '02:00:00:00:00:fe';
 const prefix = 'quorate-host';
@@ -40,7 +40,7 @@ export class ThreeHosts {
     return new ThreeHosts();
   }
 
-  /** What runs a program on a host. */
+  /** The command line that runs a program on a host. */
   on(host: Host, command: string, args: readonly string[]): readonly [string, readonly string[]] {
     return ['ip', ['netns', 'exec', `${prefix}${host}`, command, ...args]];
   }

@@ -41,7 +41,7 @@ interface Writer extends User {
   writeOne(): Promise<void>;
 }
 
-/** What a controller said last, and when that was heard, in milliseconds of `performance.now()`. */
+/** A controller's last status, and when it was heard, by `performance.now()`. */
 export interface Heard {
   readonly status: NodeStatus;
   readonly at: number;
@@ -49,7 +49,7 @@ export interface Heard {
 
 export interface Site {
   readonly users: readonly User[];
-  /** What this user heard last of each controller, by id. */
+  /** The last status that this user heard from each controller, by id. */
   heardBy(user: User): ReadonlyMap<string, Heard>;
   /** Every entity, as this host's controller holds it. */
   idsOn(host: Host): Promise<ReadonlySet<string>>;
@@ -162,7 +162,7 @@ export async function startSite(network: ThreeHosts): Promise<Site> {
   };
 }
 
-/** One that writes; each of its writes is another entity, so that none hides that another is missing. */
+/** A writer that creates a new entity each time, so that no write hides the loss of another. */
 function writer(host: Host, api: ApiClient): Writer {
   const acknowledged: string[] = [];
   let count = 0;

@@ -1,6 +1,6 @@
 /**
- * What a cluster is doing while its controllers are killed, beside taking writes: data to draw from, and how each begins.
- * None of them has to succeed (whoever runs it may be the one that dies), but all must come to an end that is whole.
+ * Activities of a cluster, besides writes, while its controllers are killed. An activity may fail, because the controller
+ * that runs it may die, but it must end in a consistent state.
  */
 import { copyFile, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -55,10 +55,10 @@ const votersMin = 3;
 const votersMax = 4;
 /** More than the log keeps (see `compaction` in rounds.ts). */
 const awayWrites = 60;
-/** That a restore takes back, at least. */
+/** A restore takes back at least this many writes. */
 const takenBackWrites = 10;
 const patienceMs = 20_000;
-/** Who was asked may be dead, and then nobody answers. */
+/** The controller that was asked may be dead and never answer. */
 const snapshotPatienceMs = 6_000;
 const askAgainMs = 200;
 /** A restore compares models at its end, which takes a busy machine many attempts. */
@@ -73,7 +73,7 @@ export function drawActivity(random: Random, voters: number): Activity {
   return random.pick(possible.flatMap((activity) => Array.from({ length: activityWeights[activity] }, () => activity)));
 }
 
-/** Resolves when it is well under way; what it does goes on, and never rejects. `written`: waits for so many writes. */
+/** Resolves when the activity is under way; it continues, and never rejects. `written` waits for a number of writes. */
 export async function begin(
   activity: Activity,
   doing: Doing,

@@ -1,4 +1,4 @@
-/** What is gathered after a round, and what it shows: journals, models, directories, backups. */
+/** Gathers and checks the evidence after a round: journals, models, directories, backups. */
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { compareModels, type ModelChange, type Position } from '../../messaging/index.js';
@@ -76,7 +76,7 @@ async function wrongOutcome(
   ];
 }
 
-/** What was there before the restore, in the directory of whoever backed it up. */
+/** The backups taken before a restore, from the controllers' directories. */
 function backupsOf({ cluster, everybody }: Surroundings, operation: string, after: number) {
   const files = [...everybody].flatMap((id) => {
     const folder = path.join(cluster.node(id).dataDirectory, 'backups');
@@ -119,7 +119,7 @@ export async function differences({ cluster, controllers }: Surroundings): Promi
   }
 }
 
-/** Of a controller that does not run. */
+/** Runs the doctor on the directory of a stopped controller. */
 export function doctorOf(cluster: TestCluster, id: string): readonly string[] {
   const { findings } = examineDirectory(cluster.node(id).dataDirectory);
   return findings

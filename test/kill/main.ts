@@ -1,7 +1,7 @@
 /**
- * `npm run kill -- --rounds N --seed S`: the kill run, until all rounds are done or something is wrong. The seed repeats what
- * is drawn; processes and the machine do the rest. With `--jobs` several clusters are killed side by side; with `--report`
- * what each round came to is added to a file, and the sum at the end is that of all that the file holds.
+ * `npm run kill -- --rounds N --seed S`: runs kill rounds until all are done or one fails. The seed repeats the random
+ * choices, but not the timing. `--jobs` runs several clusters side by side. `--report` appends each round's result to a
+ * file, and sums up the whole file at the end.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -77,7 +77,7 @@ const values = readOptions(
   },
 );
 
-/** Of any run; a day. */
+/** Time limit for a run: one day. */
 const longestMs = 86_400_000;
 const showEveryMs = 500;
 /** Says that this is a piece of another run: in its mount namespace, or one of its jobs. */

@@ -13,7 +13,7 @@ const wholeTimeoutMs = 60_000;
 
 export interface LostPast {
   readonly past: RoundReport['past'];
-  /** Who was away meanwhile starts again. */
+  /** Restarts the members that were stopped meanwhile. */
   readonly othersBack: () => Promise<void>;
 }
 
@@ -22,7 +22,7 @@ export class LostPasts {
 
   constructor(private readonly cluster: TestCluster) {}
 
-  /** Of a member that does not run. Undefined where there is no copy of it yet: there is one for the next time. */
+  /** Sets back or empties a stopped member's disk. Undefined if no copy exists yet; one is then made for the next time. */
   async lose(id: string, random: Random): Promise<LostPast | undefined> {
     const { dataDirectory } = this.cluster.node(id);
     const copy = this.#copies.get(id);
@@ -48,7 +48,7 @@ export class LostPasts {
     };
   }
 
-  /** It votes and acknowledges again, and holds what the others do. */
+  /** Waits until the member votes and acknowledges again, and has caught up. */
   async whole(id: string): Promise<void> {
     await this.cluster.waitUntil(
       (all) => {

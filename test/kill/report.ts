@@ -1,4 +1,4 @@
-/** What rounds of the kill run came to: one line of JSON each, so that runs can be added up, and the sum for people. */
+/** Results of kill rounds: one line of JSON each, so that runs can be added up, and a readable summary. */
 import * as z from 'zod';
 
 const whom = ['leader', 'one', 'several', 'all'] as const;
@@ -11,13 +11,13 @@ export const roundReportSchema = z.object({
   smallDisks: z.boolean(),
   problems: z.array(z.string()).readonly(),
   activity: z.string(),
-  /** What was in flight when they were killed, as far as it was seen from outside. */
+  /** The activity at the moment of the kill, as seen from outside. */
   phase: z.string(),
   killed: z.array(z.string()).readonly(),
   whom: z.enum(whom),
   /** Whether a restore took place, of those that were in flight. */
   restored: z.boolean(),
-  /** What became of the disk of who was killed: nothing, or it went back, or was emptied; perhaps while another one was away. */
+  /** The victim's disk: kept, set back or emptied, possibly while another member was away. */
   past: z.enum(['kept', 'older copy', 'older copy, another away', 'emptied']).default('kept'),
   /** From its start until it was a full voter again. */
   wholeAfterMs: z.number().default(0),
@@ -64,7 +64,7 @@ export function describeRounds(reports: readonly RoundReport[]): readonly string
   ];
 }
 
-/** What was in flight, and who died. */
+/** Names the activity and the victims. */
 export function describeRound(report: RoundReport): string {
   const { round, phase, killed, full, restored, durationMs, past, wholeAfterMs } = report;
   const more = [

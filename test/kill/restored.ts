@@ -1,7 +1,7 @@
 /**
- * What must hold in a round in which the model of an earlier moment came back. A restore takes back the writes between the
- * position of its file and the switch, and nothing else: what was acknowledged before lies in the backup of what was there,
- * what was acknowledged after lies in the journal that began with the switch, and the model is the file and that journal.
+ * Judges a round with a restore. A restore takes back only the writes between its file's position and the switch. Writes
+ * acknowledged before the switch are in the backup, later ones are in the new journal, and the model equals the file plus
+ * that journal.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entity, ModelChange, Position } from '../../messaging/index.js';
@@ -15,7 +15,7 @@ import type { EntityOperation } from '../simulator/entity-history.js';
 export interface FileContents {
   readonly position: Position;
   readonly entities: readonly Entity[];
-  /** Of its timeline. */
+  /** The journal of that model's timeline. */
   readonly changes: readonly ModelChange[];
 }
 
@@ -27,7 +27,7 @@ export interface RestoredEvidence {
   readonly beforeIndex: number;
   /** Changes since the switch, as each member holds them. */
   readonly journals: ReadonlyMap<string, readonly ModelChange[]>;
-  /** Of the timeline that began. */
+  /** Epoch of the new timeline. */
   readonly epoch: number;
   /** As the members hold them when all is over. */
   readonly entities: readonly Entity[];
@@ -152,7 +152,7 @@ function repeats(evidence: RestoredEvidence, old: readonly ModelChange[]): reado
     .map((each) => ({ ...each, client: `${each.client}, before`, output: undefined, returnedAt: undefined }));
 }
 
-/** To each key the restore does what it does to it: it puts the state of the file in the place of what was. */
+/** The restore as one operation per key, which replaces the key's state with the file's. */
 function restoresOf({ history, file, calledAt, returnedAt }: RestoredEvidence): readonly EntityOperation[] {
   const held = new Map(file.entities.map((entity) => [entity.id, entity] as const));
   return [...new Set(history.operations.map(({ key }) => key))].map((key) => {

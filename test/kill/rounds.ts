@@ -30,7 +30,7 @@ export interface KillOptions {
   readonly smallDisks?: boolean;
   /** One is killed at a time, and comes back from an older copy of its directory, or with nothing. */
   readonly pasts?: boolean;
-  /** Models are hashed and compared after so many rounds: what has gone apart stays apart. Default: after each. */
+  /** Rounds between comparisons of the models; a difference stays until then. Default: 1. */
   readonly hashEvery?: number;
   readonly say?: (line: string) => void;
 }
@@ -236,7 +236,7 @@ class Run {
     return chosen;
   }
 
-  /** Whoever is no member when all is over (removed, or not joined after all) is stopped. */
+  /** Stops the controllers that ended up outside the cluster: removed, or not joined. */
   async #reconcile(): Promise<void> {
     const there = await members(this.cluster);
     for (const id of [...this.#controllers]) {

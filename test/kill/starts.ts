@@ -64,7 +64,7 @@ export async function startTogether(options: StartsOptions): Promise<StartsRound
         for (const id of await refusedAmong(processes, heard)) {
           await start(id, []);
           const join = ['members', 'join', id, '--cluster', name, '--nats', nats.url, '--yes'];
-          // It is refused until the controller is up, and while the machine is too busy for a voter.
+          // The command is refused until the controller is up, and while the machine is too busy for a voter.
           await eventually(async () => (await runQuorate(join, { timeoutMs: beginsWithinMs })).code === 0, {
             what: `${id} to be joined`,
             timeoutMs: beginsWithinMs,

@@ -1,4 +1,4 @@
-/** A file that is not what its place wants is refused before anybody is asked, with what it is and what to give. */
+/** A credential file of the wrong kind is refused before connecting, with a message that names its kind and the right one. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

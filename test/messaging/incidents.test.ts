@@ -1,4 +1,4 @@
-/** How events become incidents: what belongs together, how long it took, and why. */
+/** How events become incidents: their grouping, duration and cause. */
 import test from 'ava';
 import {
   type AlertEvent,

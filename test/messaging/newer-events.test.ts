@@ -1,4 +1,4 @@
-/** What a newer version publishes: readers ignore what they do not know, count it, and go on with what they know. */
+/** Readers count and skip the events of a newer version that they do not know, and go on. */
 import test from 'ava';
 import {
   connectRouter,
@@ -26,7 +26,7 @@ const change: EntityChangeEvent = {
   previousIndex: 0,
 };
 
-/** Of another namespace, of a type that is not known, with fields that are not known, and no JSON at all. */
+/** An unknown namespace, an unknown type, unknown fields, and text that is not JSON. */
 const unknown: readonly (readonly [string, unknown])[] = [
   ['circuit.created', { ...common, namespace: 'circuit', eventType: 'created', path: ['r1'] }],
   ['entityChange.services', { ...change, eventType: 'archived' }],

@@ -1,4 +1,4 @@
-/** Version ranges: what two sides agree on, and the switch that makes a process act as an older one. */
+/** How two sides agree on a version, and the switch that makes a process act as an older one. */
 import test from 'ava';
 import {
   agreeVersion,

@@ -126,7 +126,7 @@ test('versions that have one in common hear each other, whichever is the newer',
 test('versions that have none in common are refused, and the refusal says whose message it was and what they speak', (t) => {
   t.is(heardBy({ min: 1, max: 1 }, said(1, 2, 3)), 'refused');
   t.is(heardBy({ min: 3, max: 4 }, said(1, 1, 2)), 'refused');
-  // Of a version that is that far away nothing is known but what stands first.
+  // Only the first fields of such a distant version are understood.
   const decoded = decodeRaftMessage(encode([7, 7, 9, 'c', {}, 'whatever', [], false]), 'a', 'b', protocol);
   t.deepEqual(decoded, { clusterId: 'c', protocol: { min: 7, max: 9 }, isRefused: true });
 });

@@ -1,4 +1,4 @@
-/** What the journal tells about the past of an entity. */
+/** Reading the past of an entity from the journal. */
 
 import test from 'ava';
 import { type Command, commandIdOf, contentBefore, modelHash } from '../../node/model/index.js';

@@ -90,7 +90,7 @@ function replayed(store: ModelStore, entries: readonly Entry[], seed: number): r
   return outcomes;
 }
 
-/** What must hold of every model, however it came about. */
+/** Checks the invariants of every model. */
 function checkRules(t: ExecutionContext, store: ModelStore): void {
   for (const { kind, references } of kinds) {
     const entities = [...everyEntity(store, kind)];
@@ -106,7 +106,7 @@ function checkRules(t: ExecutionContext, store: ModelStore): void {
   }
 }
 
-/** Whoever follows the changes, as a router does, must end with the same entities. */
+/** A follower of the changes, such as a router, must end with the same entities. */
 function checkChanges(t: ExecutionContext, store: ModelStore): void {
   const followed = new Map<string, unknown>();
   let previous = 0;

@@ -109,7 +109,7 @@ export function inShort(outcome: Outcome): string {
   }
 }
 
-/** What the work is refused with. */
+/** The refusal that `work` throws. */
 export function refusal(work: () => unknown): { readonly code: string; readonly message: string } {
   try {
     work();

@@ -1,4 +1,4 @@
-/** The log: what a line holds, that each warning is in the table, that no secret gets out, and its level at run time. */
+/** The log: the fields of a line, that each warning is in the table, that no secret gets out, and its level at run time. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** Health and metrics over HTTP: what is said of facts, and what three real controllers say while one of them is killed. */
+/** Health and metrics over HTTP: from given facts, and from three real controllers while one is killed. */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';

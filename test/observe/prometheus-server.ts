@@ -107,7 +107,7 @@ async function askApi<T>(address: string, what: string, schema: z.ZodType<T>): P
   return schema.parse(data);
 }
 
-/** One that nobody had a moment ago. */
+/** A port that was free a moment ago. */
 function freePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();

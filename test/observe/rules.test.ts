@@ -18,14 +18,14 @@ const withPromtool = findTool('promtool') === undefined ? test.skip : test;
 /** Names of series, with the labels that they have. */
 const series: ReadonlyMap<string, ReadonlySet<string>> = new Map(
   metrics.flatMap((metric) => {
-    // `site`: what whoever runs Prometheus adds to the targets. No rule may fail over it.
+    // `site` stands for a label that an operator adds to the targets. No rule may fail because of it.
     const common = ['cluster', 'node', 'job', 'instance', 'site'];
     if (metric.type !== 'histogram') return [[metric.name, new Set([...common, ...(metric.labels ?? [])])] as const];
     return ['_bucket', '_sum', '_count'].map((end) => [`${metric.name}${end}`, new Set([...common, 'le'])] as const);
   }),
 );
 
-/** What is wrong with the names in an expression. */
+/** The unknown names in an expression. */
 function strangersIn(expression: string): readonly string[] {
   return [...expression.matchAll(/\b((?:quorate|process)_\w+)(?:\{([^}]*)\})?/g)].flatMap(
     ([, name = '', selector = '']) => {

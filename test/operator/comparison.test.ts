@@ -81,7 +81,7 @@ test('one that is behind the others is waited for longer each time', async (t) =
   const request = async (_verb: string, given: { index?: number; waitMs?: number }, { node }: { node: string }) => {
     const index = given.index ?? 0;
     if (node === 'a') waits.push(given.waitMs ?? 0);
-    // It comes to each index two seconds after the other one.
+    // This member reaches each index two seconds after the other one.
     const reached = index > 0 && (node === 'a' || (given.waitMs ?? 0) >= 2_000);
     const position = { timeline, indexType: 'raft', index: reached ? index : node === 'a' ? 1_000 : 900 };
     return { position, sha256: reached ? 'same' : null };

@@ -1,4 +1,4 @@
-/** `quorate doctor` on the directories of real controllers, whole and damaged in each way: what it finds, and that it changes nothing. */
+/** `quorate doctor` finds each kind of damage in the directories of real controllers, and changes nothing. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,11 +14,11 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
 
 let cluster: TestCluster;
-/** Of n1, a voter, which was killed: with write-ahead logs, and with a snapshot in it. */
+/** Directory of n1, a voter, which was killed: with write-ahead logs, and with a snapshot in it. */
 let killed: string;
-/** Of n2, which was stopped in order: without write-ahead logs. */
+/** Directory of n2, which was stopped in order: without write-ahead logs. */
 let stopped: string;
-/** Of n3, which was removed. */
+/** Directory of n3, which was removed. */
 let removed: string;
 
 test.before(async () => {
@@ -123,7 +123,7 @@ test('damaged entries that nobody knows to be committed heal: they are told from
   const spoilt = damaged(directory, 'raft.db', `${spoil} = ${last + 2}`);
   const told = await examine(spoilt);
   t.is(told.code, 0);
-  // The directory is a copy, too: what its member has promised since is not known.
+  // The directory is also a copy, so its member's later promises are unknown.
   t.deepEqual(told.named('warn'), ['log-tail', 'debt']);
   t.regex(told.sentenceOf('raft.db'), new RegExp(`entries \\d+ to ${last + 1}, without a gap`));
   t.regex(
@@ -177,7 +177,7 @@ test('where nobody else holds the model it says how to go on with what is whole,
   t.deepEqual((await examine(promise)).named('fail'), []);
   t.regex((await examine(promise)).sentenceOf('model.db'), /5 service/);
 
-  // The model is damaged: what is left is the snapshot.
+  // The model is damaged, so only the snapshot remains.
   const model = damaged(directory, 'model.db', "UPDATE entities SET body = 'nothing'");
   const [reset = '', restore = ''] = await commandsOf(model, 'model-contents');
   t.regex(reset, /^reset /);

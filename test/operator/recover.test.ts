@@ -12,7 +12,7 @@ import { bytesOf, copyOf, writeEntities } from './directories.js';
 const withTerminal = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
 let cluster: TestCluster;
-/** Of n1 and n2, as they were when they were killed. */
+/** Directories of n1 and n2, as they were when they were killed. */
 let lost: Readonly<Record<'n1' | 'n2', string>>;
 
 test.before(async () => {
@@ -42,7 +42,7 @@ function recordsIn(directory: string): readonly Operation[] {
   }
 }
 
-/** Who, from where, when, what, and each answer. */
+/** The record names the operator, the origin, the time, the action and each answer. */
 function assertRecord(
   t: ExecutionContext,
   record: OperationView | undefined,
@@ -106,7 +106,7 @@ test.serial(
     );
     const shown = await runQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
     t.regex(shown.stdout, /Continue with n3 alone/);
-    // What a failed verification would leave is not begun again.
+    // A recovery is not begun again, even after a failed verification.
     const again = await t.throwsAsync(cluster.api.request('operation.resume', { id: record?.id ?? '' }));
     t.like(again, { code: 'not-resumable' });
     await writeEntities(cluster, 3, 'after');
@@ -148,7 +148,7 @@ test.serial(
     await eventually(() => events.length > 0, { what: 'the event', timeoutMs: 60_000 });
     stop();
     t.is(cluster.statuses().get('n3')?.raft?.role, 'leader');
-    // Who does not answer within half a second, as on a busy machine, is not judged: then there is one history for the eye.
+    // A controller that takes over half a second to answer is left out, and the output then shows one history. So retry.
     const stdout = await eventually(
       async () => {
         const asked = await runQuorate(['status', '--nats', cluster.natsUrl, '--cluster', 'test', '--json'], {

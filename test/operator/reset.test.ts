@@ -1,4 +1,4 @@
-/** `quorate reset` on the directories of real controllers: what it asks, what it leaves, and what a kill at each step leaves. */
+/** `quorate reset` on the directories of real controllers: its questions, its result, and the result of a kill at each step. */
 import { chownSync, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -15,9 +15,9 @@ const resetProcess = join(import.meta.dirname, 'reset-process.js');
 const withTerminal = findTool('tmux') === undefined ? test.skip : test;
 
 let cluster: TestCluster;
-/** Of n1, a voter, which was killed: with write-ahead logs. */
+/** Directory of n1, a voter, which was killed: with write-ahead logs. */
 let killed: string;
-/** Of n2, which was removed and has stopped. */
+/** Directory of n2, which was removed and has stopped. */
 let removed: string;
 
 test.before(async () => {
@@ -44,7 +44,7 @@ const startOf = (directory: string) =>
     recover: false,
   }).outcome;
 
-/** What a start and a later opening may change, what a reset makes beside what was there, and what it never keeps. */
+/** Files left out of the comparison: a start may change them, or a reset adds or drops them. */
 const besides = (path: string): boolean =>
   path.endsWith('-shm') || /^(lock\.db|backups|transfer|reset\.json\.new)/.test(path);
 
@@ -83,7 +83,7 @@ test('it says what is there, and moves it away whole', async (t) => {
   t.is(startOf(directory), 'start-blank');
   t.deepEqual(readdirSync(directory).sort(), ['backups', 'lock.db']);
   t.deepEqual(bytesOf(told.backup, besides), before);
-  // It is a data directory like any other.
+  // The backup is an ordinary data directory.
   t.is(startOf(told.backup), 'start-member');
 });
 
@@ -178,7 +178,7 @@ for (const keep of ['keep', 'delete'] as const) {
       t.is(startOf(directory), isCommitted ? 'start-blank' : 'start-member', `after ${steps} steps`);
       if (!isCommitted) t.deepEqual(bytesOf(directory, besides), before);
 
-      // Whoever comes next finishes it: another reset, or a controller, which is seen once before and once after the commit.
+      // The next reset or start finishes the reset. A start is tried once before the commit and once after it.
       if (startedAfter.has(isCommitted)) {
         const lock = lockDirectory(directory);
         resetDirectory(lock, { keep: keep === 'keep', now: Date.now() });

@@ -1,4 +1,4 @@
-/** `quorate verify` and the leader's own comparison, on real controllers: what agrees, what was changed, who is away. */
+/** `quorate verify` and the leader's own comparison on real controllers, with equal, changed and absent members. */
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
@@ -118,7 +118,7 @@ test.serial('one row that was changed on one member: command, alarm and event na
     [victim],
   );
 
-  // Whoever leads finds out by itself; who no longer leads says nothing of it.
+  // The new leader finds the difference by itself, and the old leader ends its alarm.
   const other = (await cluster.followers()).find((id) => id !== victim) ?? '';
   await cluster.transfer(other);
   const byOther = new RegExp(`^${other}: the model of ${victim} differs`);

@@ -33,7 +33,7 @@ export type Source = 'registry' | 'checkout';
 const packMaxMs = 120_000;
 const installMaxMs = 900_000;
 const runMaxMs = 60_000;
-/** Of those that every machine has; no compiler, no Python, no make. */
+/** Programs that every machine has: no compiler, no Python, no make. */
 const programs = ['sh', 'env', 'cat'];
 const lockSchema = z.object({ packages: z.record(z.string(), z.object({ dev: z.boolean().optional() })) });
 
@@ -97,7 +97,7 @@ function outside(): readonly string[] {
   return ['-u', 'npm_config_globalconfig', '-u', 'npm_config_prefix', `PATH=${searched.join(path.delimiter)}`];
 }
 
-/** @returns the file. What it holds was built before: nothing of `prepack` runs. */
+/** Packs the existing build without running `prepack`, and returns the file. */
 export async function pack(): Promise<string> {
   const folder = temporaryDirectory('packed');
   const named = await succeed('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder], packMaxMs);

@@ -1,4 +1,4 @@
-/** What a stranger does with the package first: asks its version, starts a controller, looks at it, writes, stops it. */
+/** A new user's first steps with the package: ask its version, start a controller, look at it, write, stop it. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../support/checkout.js';

@@ -25,7 +25,7 @@ const said = async (what: string, work: () => Promise<unknown>): Promise<void> =
   console.log(`${what}: ${((performance.now() - beganAt) / 1000).toFixed(1)} s`);
 };
 
-/** Of everything that npm installs, in millions of bytes. */
+/** Limit for everything that npm installs, in millions of bytes. */
 const megabytesMax = 45;
 
 function megabytesOf(folder: string): number {

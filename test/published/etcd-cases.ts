@@ -83,7 +83,7 @@ function parseOption(option: string): [string, readonly string[]] {
 
 // ------------------------------------------------------------------------------------------------------------- quorum
 
-/** What we answer to a `committed` or `vote` case, in etcd's words; checked for symmetry on the way, as etcd does. */
+/** Our answer to a `committed` or `vote` case, in etcd's words; checked for symmetry on the way, as etcd does. */
 export function answerQuorum({ command, options }: PublishedCase): string {
   const voters = [...new Set(options.get('cfg') ?? [])];
   const second = options.get('cfgj');

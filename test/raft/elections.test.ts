@@ -77,7 +77,7 @@ test('4.2.3 lease: a pre-vote that came before its end is answered at its end, u
 });
 
 test('9.6 pre-vote: of two that ask at the same time, one insists, and both logs being equal it is the lower id', (t) => {
-  // Of a and z, it is a.
+  // The tie between a and z goes to a.
   const lone = new Lone({ log: [1, 1], limits: { heartbeatTicks: 3 } });
   while (lone.raft.role !== 'preCandidate') lone.raft.tick();
   const ask = (from: string, lastIndex: number) =>

@@ -1,4 +1,4 @@
-/** What a member does whose disk takes nothing: it promises nothing, and goes on with what promises nothing. */
+/** A member with a full disk promises nothing, and continues the work that needs no promise. */
 import test from 'ava';
 import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';

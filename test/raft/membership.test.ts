@@ -291,7 +291,7 @@ test('who holds a committed change that it has not applied does not campaign', (
   b.checkpoint(100);
   const { applied } = b.machine;
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
-  // Its log is durable, but its state machine is found where it was last synced.
+  // The log of b is durable, but its state machine falls back to its last sync.
   cluster.crash('b');
   b.restart();
   cluster.checker.restarted(b);

@@ -6,7 +6,7 @@ import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';
 
 const hint = { commit: 0, commitTerm: 0 };
-/** What a sender remembers of `a`, whose life it has heard of, or not yet. */
+/** A sender's record of `a`, with or without its present life. */
 const remembers = (life: number, term = 0) => [{ id: 'a', life, before: 0, term, index: 0 }];
 
 /** `a` leads, and what `b` has on its disk goes back to before the last write. */
@@ -156,7 +156,7 @@ test('who has started and not applied its configuration yet votes for nobody bef
   for (let i = 0; i < 10; i++) c.raft.tick();
   c.raft.campaign();
   c.work();
-  // What `c` asks is the first thing that it hears, twice: `c` has missed everything.
+  // The requests of `c`, which has missed everything, arrive first both times.
   for (const _ of ['preVote', 'vote']) {
     b.restart();
     for (const message of cluster.network.splice(0)) if (message.to === 'b') b.raft.step(message);
@@ -221,7 +221,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   cluster.raft('c').campaign();
   cluster.settle();
   t.is(late.length, 1);
-  // It forgets that, and hears of `a` alone, which still leads.
+  // `b` forgets that, and hears of `a` alone, which still leads.
   cluster.crash('b');
   b.disk = copy;
   b.disk.debt = unknownDebt;

@@ -12,7 +12,7 @@ const fill = (cluster: Cluster, count: number) => {
   for (let i = 0; i < count; i++) cluster.propose('a', `v${i}`);
 };
 
-/** What is there to be applied, as index/term. */
+/** The entries to apply, as index/term. */
 const toApply = (raft: Raft) => {
   const found: string[] = [];
   for (let ready = raft.ready(); ready; ready = raft.ready()) {
@@ -391,7 +391,7 @@ test('a snapshot replaces a log that conflicts with it', (t) => {
 });
 
 test('a snapshot of a later term brings that term: a log never reaches beyond the stored one', (t) => {
-  // Found by the simulator: whoever gave the snapshot had entered a later term by then, and after a crash the member could not start.
+  // The snapshot's source may be in a later term. The member must enter that term, or it could not start after a crash.
   const lone = new Lone({ log: [1, 1], vote: 'b' });
   const { configuration } = lone.raft.status();
   t.true(lone.raft.installSnapshot({ index: 7, term: 3, configuration }));

@@ -10,7 +10,7 @@ const seedsEach = 50;
 const only = process.env.SIMULATION_SEED;
 const count = Number(process.env.SIMULATION_SEEDS ?? 400);
 
-/** What has to have happened over all seeds, or the simulation has become tame. */
+/** Events that must occur over all seeds, or the simulation tests too little. */
 const mustHappen = [
   'became leader',
   'leader crashed',

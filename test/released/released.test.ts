@@ -1,6 +1,6 @@
 /**
- * What a release promised stays: names, flags, fields, and the data that it left on disk. `surface.json` and `stored.tar.gz` are those
- * of the first release. Where a promise has to go, it is deprecated first, and still works.
+ * The promises of a release hold: names, flags, fields, and the data that it left on disk. `surface.json` and
+ * `stored.tar.gz` are those of the first release. Where a promise has to go, it is deprecated first, and still works.
  */
 import path from 'node:path';
 import test from 'ava';

@@ -113,7 +113,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   });
   t.is(joined.code, 0, joined.stderr);
   await sameHashes(api, ['ctrl1', 'ctrl2']);
-  // Whoever is in doubt and gives the command again does no harm.
+  // Repeating the command does no harm.
   const again = await begin(file);
   t.regex(again.stderr, /\((data-dir-locked|cluster-exists)\)/);
   await first.stop();

@@ -49,7 +49,7 @@ test.serial('the model of a file takes the place of the present one on all membe
   await createServices(api, 'after', 5);
   await sameHashes(api, ['n1', 'n2', 'n3']);
 
-  // One that is lost for good before a restore stands where it stood; it can be removed all the same.
+  // A member that was lost for good before a restore stays on the old timeline, and can still be removed.
   const [lost = ''] = await cluster.followers();
   await cluster.kill(lost);
   await cluster.run(await stage(api, fileAt(made.path)));

@@ -1,4 +1,4 @@
-/** What goes on around a restore: clients write, routers follow, a member is away and comes back. Real processes. */
+/** A restore on real processes while clients write, routers follow, and a member is away and comes back. */
 import test from 'ava';
 import { connectRouter, type QuorateEvent } from '../../messaging/index.js';
 import { byCodeUnit } from '../../node/model/index.js';
@@ -58,7 +58,7 @@ test('writers are told to wait and lose nothing, routers take the new model, who
   isStopped = true;
   await writing;
 
-  // What was acknowledged before lies in the backup, without exception; what after, in the model; and indexes only rise.
+  // Writes acknowledged before the restore are in the backup, later ones are in the model, and indexes only rise.
   const backup = operation.steps.find(({ step }) => step === 'back-up')?.detail ?? '';
   const [, backupPath = ''] = /^in (.*) on /.exec(backup) ?? [];
   const old = acknowledged.filter(({ epoch }) => epoch < epochNow);

@@ -51,7 +51,7 @@ test('a router is verified by what it holds at the position that it names, also 
   reader.catchUp();
   holds('r2');
   wait(1_000);
-  // What r1 named lies before the copy that was made meanwhile: it is asked again.
+  // The position of r1 lies before the copy that was made meanwhile, so r1 is asked again.
   await arrival.look([]);
   holds('r1');
   wait(1_000);
@@ -116,7 +116,7 @@ test('a router that does not answer is asked ever more rarely; one that answers,
   routers.push(view('silent', source), view('busy', source));
   const timesOf = (id: string) => asked.filter((each) => each === id).length;
   for (let second = 0; second <= 60; second += 1) {
-    // What it says is always of a moment before that at which the copy stands.
+    // This router always reports a position before that of the copy.
     reports.set('busy', { position: { ...source.position, index: 0 }, entitiesSha256: 'of then' });
     await arrival.look([]);
     wait(1_000);

@@ -1,4 +1,4 @@
-/** What is kept of changes that lie ahead: in order, each once, and nothing that one holder does is seen by another. */
+/** The buffer keeps early changes in order and once each, and its holders do not affect each other. */
 import test from 'ava';
 import type { ModelChange } from '../../messaging/index.js';
 import { type ChangeBuffer, noChanges } from '../../messaging/router/change-buffer.js';

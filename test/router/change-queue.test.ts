@@ -1,4 +1,4 @@
-/** What a `for await` loop over changes gets: each once and in order, what is queued also after the end, and an end when it is too slow. */
+/** A `for await` loop gets each change once and in order, gets queued changes after the end, and ends if it is too slow. */
 import test from 'ava';
 import { ChangeQueue } from '../../messaging/router/change-queue.js';
 import { routerLimits } from '../../messaging/router/limits.js';

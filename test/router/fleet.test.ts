@@ -1,5 +1,5 @@
 /**
- * Many routers at once, in one process, against the real service: what a mass reconnect costs and how long it takes.
+ * Many routers at once, in one process, against the real service: the cost and duration of a mass reconnect.
  * `QUORATE_TEST_FLEET=1000 npx ava dist/test/router/fleet.test.js` for a large one; without it a small one runs.
  */
 import test from 'ava';
@@ -94,7 +94,7 @@ test(`${routers} routers: all follow, all come back after the nats-server was ki
   );
   t.is(total(cluster, 'pages'), pagesBefore, 'nobody needed the whole model');
 
-  // Nobody was called offline, and everybody is shown.
+  // No router was called offline, and all are listed.
   const offline = cluster.events.filter(
     (event) => event.namespace === 'router' && event.event_type === 'router-offline',
   );

@@ -2,7 +2,7 @@
  * Random worlds: events are lost, repeated and late; controllers lag, answer with refusals or not at all; histories begin
  * anew; the journal forgets; connections break. Whatever happens on the way, once a controller says where it stands and
  * answers, the router's model is the source's; and on the way it never goes back and never leaves anything out. A router
- * that follows its own part only holds, after each single change, just what the rules say that it is at that position.
+ * that follows its own part only holds, after each single change, exactly its part at that position.
  */
 import test from 'ava';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -57,7 +57,7 @@ class Controller {
       controller: id,
       now: () => world.now,
       limits: { ...small, modelReuseMs: 20, modelKeepMs: 50 },
-      // Where other work gets its turn, the model changes: what is read must come out exact all the same.
+      // The model changes whenever the reader yields, and the result must still be exact.
       yieldTurn: async () => {
         if (world.random.chance(0.7)) world.change();
         if (world.random.chance(0.7)) this.replica.catchUp(world.random.between(1, 3));
@@ -69,7 +69,7 @@ class Controller {
 const me = 's1';
 const roles = ['#a', '#b', '#c', '#all', '@s1', '@s2', '@s3'];
 
-/** What concerns a router, said in the plainest way. */
+/** The simplest definition of a router's part, as a reference. */
 function partBySpecification(entities: Iterable<Entity>): readonly Entity[] {
   const all = [...entities];
   const self = all.find((each) => each.kind === 'router' && each.id === me);
@@ -91,7 +91,7 @@ class World {
   readonly #events: ModelChange[] = [];
   #asked: (FollowEffect & { effect: 'ask' })[] = [];
   #timer = false;
-  /** In worlds of a router that follows its own part: what the model was at each position. */
+  /** The model at each position, for a router that follows its own part. */
   readonly #history = new Map<string, readonly Entity[]>();
   follow: Follow;
   isConnected = true;
@@ -137,7 +137,7 @@ class World {
     if (this.own) this.#history.set(placeOf(this.source.position), [...this.source.entities.values()]);
   }
 
-  /** What the router should hold where it stands. */
+  /** The entities that the router should hold at its position. */
   expected(position: Position | null): readonly Entity[] {
     const whole = position === null ? undefined : this.#history.get(placeOf(position));
     return sorted(this.own ? partBySpecification(whole ?? []) : this.source.entities.values());

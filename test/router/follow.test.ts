@@ -1,4 +1,4 @@
-/** How a router follows the model, as conversations: what arrives, and what the router does about it. */
+/** How a router follows the model, as conversations of arriving messages and the router's reactions. */
 import test from 'ava';
 import type { Entity, ModelChange, Position, Timeline } from '../../messaging/index.js';
 import {

@@ -1,4 +1,4 @@
-/** What a router is answered while its process stands still. */
+/** Answers that reach a router while its process stands still. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
@@ -26,7 +26,7 @@ async function connectedLink(url: string): Promise<RouterLink> {
   return link;
 }
 
-/** Nothing happens in this thread for so long; what is sent to it arrives, and waits. */
+/** Blocks this thread; messages arrive and wait. */
 function standStill(forMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
 }
@@ -55,7 +55,7 @@ test('what was answered while the router stood still was answered in time, howev
 test('what is not answered in time is not waited for any longer', async (t) => {
   const nats = await startNatsServer();
   const link = await connectedLink(nats.url);
-  // Somebody hears it, and says nothing.
+  // A subscriber receives the request, and does not answer.
   const silent = await openConnection({ servers: [nats.url], name: 'silent' });
   silent.subscribe(subjectsOf(clusterName).routerRequests('hello'), { callback: nothing });
   await silent.flush();

@@ -1,4 +1,4 @@
-/** What routers are given of a controller's own model: where it stands for them, and whether its journal reaches back. */
+/** The routers' view of a controller's model: its position, and how far its journal reaches back. */
 
 import test from 'ava';
 import type { Entity, Position } from '../../messaging/index.js';

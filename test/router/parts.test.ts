@@ -1,4 +1,4 @@
-/** A router's own part of the model: what controllers choose, shared among routers, and what the router makes of changes. */
+/** A router's own part of the model: how controllers choose and share it, and how the router applies changes to it. */
 import test from 'ava';
 import { type Entity, selectionOf, selects, syncReplySchema } from '../../messaging/index.js';
 import { RouterModel } from '../../messaging/router/model-view.js';
@@ -33,7 +33,7 @@ function randomModel(random: Random): ModelSource {
   return source;
 }
 
-/** What concerns a router, said in the plainest way. */
+/** The simplest definition of a router's part, as a reference. */
 function bySpecification(entities: Iterable<Entity>, router: string): readonly Entity[] {
   const all = [...entities];
   const self = all.find((each) => each.kind === 'router' && each.id === router);
@@ -108,7 +108,7 @@ test('a router that needs a model from a certain position on is not given an old
   t.true((await taken(model, { own: 'r1' })).index < source.position.index, 'young enough for whoever does not say');
   t.is((await taken(model, { own: 'r1', atLeast: source.position })).index, source.position.index);
   t.is(model.built, 2);
-  // One that this controller has not reached: it gives what it has, and does not build the same again and again.
+  // For a position that it has not reached, the controller gives its present part without building it again.
   const beyond = { ...source.position, index: source.position.index + 9 };
   t.is((await taken(model, { own: 'r1', atLeast: beyond })).index, source.position.index);
   t.is(model.built, 2);
@@ -160,7 +160,7 @@ test('a router that wants its own part only is kept right while entities enter a
   const expected = () => bySpecification(cluster.source.entities.values(), 'r1');
   await inSync(t, cluster, client, expected);
   t.is(client.model.size, 22);
-  // What does not concern it moves its position and nothing else.
+  // A change outside the router's part moves only its position.
   const before = changes.length;
   cluster.put('service', 's1', 'renamed', { roleAttributes: ['odd'] });
   await inSync(t, cluster, client, expected);

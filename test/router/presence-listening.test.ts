@@ -1,6 +1,6 @@
 /**
- * What waits in a controller's queue is not silence: a service on a connection of which the test moves every byte, with a
- * clock of its own. Its timers fire before what has arrived is handled, as those of a process that was busy do.
+ * Heartbeats that wait in a controller's queue are not silence. The test drives the service's connection and clock, and
+ * fires timers before arrived messages are handled, as in a busy process.
  */
 import test from 'ava';
 import type { Msg, NatsConnection } from '../../messaging/connection.js';
@@ -117,13 +117,13 @@ function busyController(routers: number, readMs = 0) {
     gone,
     events,
     runs,
-    /** It is busy for so long: its timers come late, and before what has arrived meanwhile. */
+    /** The service is blocked: its timers fire late, and before the messages that arrived meanwhile. */
     async stalls(durationMs: number): Promise<void> {
       pass(durationMs);
       tickedMs = nowMs;
       tick();
     },
-    /** Its timers come in time; what arrives waits behind other work. */
+    /** Timers fire in time, but messages wait behind other work. */
     lags(durationMs: number): void {
       for (const until = nowMs + durationMs; nowMs < until; ) {
         pass(tickMs);
@@ -173,7 +173,7 @@ test('nor do those that it has received, and reads some milliseconds at a time',
   await controller.runs(6_000);
   t.is(controller.service.presence().online, 200);
   await controller.stalls(14_000);
-  // The server has answered long ago; what it had before is still being read, a few messages in each turn.
+  // The server answered the ping long ago, but earlier messages are still being read, a few in each turn.
   for (let turn = 0; turn < 30; turn += 1) {
     await controller.deliver();
     controller.ticks();

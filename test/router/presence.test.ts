@@ -1,4 +1,4 @@
-/** Who is there, as the controllers see it: what is published, by whom, and when nothing may be. */
+/** The presence of routers: which changes are published, by which member, and when none may be. */
 import test from 'ava';
 import { type Heartbeat, type HelloRequest, type Position, QuorateError } from '../../messaging/index.js';
 import { Presence, type Standing } from '../../node/server/routers/presence.js';
@@ -108,7 +108,7 @@ test('time in which a member was slow to listen counts little: routers that spea
   slow.presence.listened(0);
   for (const id of ['r1', 'r2']) slow.presence.hello(hello(id), null, 0);
   slow.publish(0);
-  // It comes to listening every 1.9 s only, each time before the heartbeats of r1, the last of which it heard 3.8 s ago.
+  // The member listens only every 1.9 s, each time before it reads the heartbeats of r1, last heard 3.8 s ago.
   let nowMs = 0;
   const seen: string[] = [];
   while (nowMs < 30_000) {

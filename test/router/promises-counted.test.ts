@@ -1,6 +1,6 @@
 /**
- * Events counted at both ends, among real processes: what clients were told is written, what the journal of the controllers holds,
- * and what each of many routers got. None lost, none applied twice, none refused as old. `npm run bench:routers -- --routers 10000`
+ * Events counted at both ends, among real processes: the acknowledged writes, the controllers' journal, and the changes that
+ * each of many routers got. None lost, none applied twice, none refused as old. `npm run bench:routers -- --routers 10000`
  * does the same with many.
  */
 import test, { type ExecutionContext } from 'ava';
@@ -21,13 +21,13 @@ test.beforeEach((t) => t.timeout(6 * patienceMs));
 const loadOn = (cluster: TestCluster): CountedLoad =>
   new CountedLoad(cluster, { writers, entities: countedEntities, timeoutMs: patienceMs, perSecondMax });
 
-/** What the leader holds, in the part of it that concerns every router. */
+/** The hash of the leader's entities in this scope. */
 async function leaderHash(cluster: TestCluster, scope: 'whole' | 'own'): Promise<string> {
   const model = await cluster.modelOf(await servingNode(cluster));
   return entitiesSha256(model.filter(({ kind, id }) => kind !== 'router' && (scope === 'whole' || id !== 'elsewhere')));
 }
 
-/** At the far end: each router got each change once, and holds what the leader holds. Returns what they report. */
+/** Checks that each router got each change once and equals the leader. Returns their reports. */
 async function allGotAll(
   t: ExecutionContext,
   cluster: TestCluster,
@@ -118,7 +118,7 @@ test('events are counted at both ends through a restore: every router comes to t
   for (const fleet of fleets) {
     const report = await allGotAll(t, cluster, fleet, load);
     t.true((report.counters['resyncs'] ?? 0) >= 2 * routers, 'each took the whole model again');
-    // Of a member that had not switched yet, if at all: a list of the history that was left behind is refused.
+    // A router refuses the list of the old timeline, which a member may send before it has switched.
     t.true((report.counters['endpointsRefused'] ?? 0) <= report.routers);
   }
 });

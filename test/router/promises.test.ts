@@ -1,5 +1,5 @@
 /**
- * What routers are promised, each against real clients, the real service and a real nats-server. The tests take turns: side by
+ * The promises to routers, each against real clients, the real service and a real nats-server. The tests take turns: side by
  * side, their clusters would share one event loop, and miss each other's heartbeats.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -76,7 +76,7 @@ test(`${neverWithout}: a controller that is behind what a router holds gives it 
   cluster.setMembers(['n1', 'n2']);
   await eventually(() => endpointIds(client)?.length === 2, { what: 'the newer list' });
   await client.close();
-  // All that are left have not heard of it yet, and one of them is elected.
+  // The remaining controllers have not heard of the change, and one of them is elected.
   for (const each of cluster.controllers.values()) Object.assign(each, { endpoints: before, isCurrent: false });
   await cluster.kill('n1');
   cluster.elect('n2');
@@ -106,7 +106,7 @@ test(`${neverWithout}: whatever lists are sent, the router has controllers, in m
   for (let round = 0; round < 40; round += 1) {
     for (let index = 0; index < 10; index += 1) {
       const list = anyList(random);
-      // What is no JSON cannot be sent as it is.
+      // `undefined` cannot be sent as JSON.
       if (list !== undefined) cluster.send(subjects.endpoints(), list);
       if (list !== undefined) sent += 1;
       if (isGoodAfter(held, list)) held = list as typeof held;
@@ -584,7 +584,7 @@ test('after a mass reconnect each question of a router is answered once, by one 
     () => sum(answered().map((each) => each?.hellos)) === sum(routers.map(({ client }) => client.counters.hellos)),
     { what: 'as many answers as questions', show: () => answered() },
   );
-  // That all 40 go to one of three by chance happens once in 10^18 times.
+  // All 40 would go to one of three controllers by chance once in 10^18 runs.
   t.true(answered().filter((each) => (each?.hellos ?? 0) + (each?.pages ?? 0) > 0).length > 1);
 });
 

@@ -1,4 +1,4 @@
-/** What controllers keep to answer routers: shared models and changes, the throttle, the hello. */
+/** The parts of the service for routers: shared models and changes, the throttle, the hello. */
 import test from 'ava';
 import {
   type Entity,
@@ -75,7 +75,7 @@ test('what is read while the model changes is exact at the position that it name
     return Promise.resolve();
   });
   const taken = await wholeModel(model);
-  // What a router does: fetch what has changed since that position.
+  // Fetch the changes since that position, as a router does.
   const replay = new Map(taken.entities.map((entity) => [`${entity.kind}/${entity.id}`, entity]));
   const changes = reader.changesAfter(taken.position?.index ?? 0, 10_000);
   if (changes === 'snapshot-required') throw new Error(changes);

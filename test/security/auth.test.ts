@@ -183,7 +183,7 @@ test.serial('an operator who is added may look, and one who only looks may not c
   const written = await run('model', 'create', 'service', '--name', 'web', ...as, '--timeout', '2s');
   t.is(written.code, 1);
   t.regex(written.stderr, /nats-refused/);
-  // Her key does not speak for somebody else.
+  // Her key does not speak for another operator.
   t.is((await run('members', '--as', 'alice', ...common, ...seed('operator', 'carol'), '--timeout', '2s')).code, 1);
 
   const connection = await secured.connect({ role: 'operator', name: 'carol' });
@@ -208,7 +208,7 @@ test.serial('who did it is told by the key, whatever a message says of it', asyn
     if (event.namespace === 'entityChange') heard.push(event);
   });
   const alice = await secured.connect({ role: 'operator', name: 'alice' });
-  // In the content she is somebody else; the subject, which her key binds, says who she is.
+  // The body claims another name, but the subject, which her key binds, identifies her.
   const claims = { by: 'bob', from: 'bob', author: 'bob' };
   const body = {
     v: 1,
@@ -348,7 +348,7 @@ test.serial('a token that has expired is good for nothing', async (t) => {
     path.join(temporaryDirectory('edge-8'), 'data'),
   );
   t.regex(late.stderr, /expired/);
-  // Whatever clock the router has: the registrar has its own.
+  // The registrar judges by its own clock, and not by the router's.
   const { enrolled } = await import('../../console/auth/deployment.js');
   const { store } = await running;
   const error = t.throws(() => enrolled(store.read(), 'edge-8', 'U', expiresAt), { instanceOf: QuorateError });

@@ -1,6 +1,6 @@
 /**
- * Every role against every subject, on a real nats-server with the configuration that `quorate auth` makes. What is allowed
- * stands here by hand; all else must be refused.
+ * Every role against every subject, on a real nats-server with the configuration that `quorate auth` makes. The allowed
+ * pairs are listed here by hand; all else must be refused.
  */
 import test from 'ava';
 import { type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
@@ -31,7 +31,7 @@ const ctrl1: readonly Who[] = ['controller ctrl1'];
 const controllers: readonly Who[] = ['controller ctrl1', 'controller ctrl2'];
 const operators: readonly Who[] = ['admin alice', 'read-only bob'];
 
-/** Of each kind of subject: one subject, and who may publish there. */
+/** One subject of each kind, and the roles that may publish there. */
 const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (readonly [string, readonly Who[]])[]>> =
   {
     raft: [
@@ -99,7 +99,7 @@ const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (
     serviceInbox: [[`${s.serviceInbox()}.x`, controllers]],
   };
 
-/** What NATS itself answers to, and what nobody may use. */
+/** NATS's own subjects, and subjects that no role may use. */
 const furtherPublishing: readonly (readonly [string, readonly Who[]])[] = [
   ['$SRV.PING', operators],
   ['_INBOX.somebody', []],
@@ -216,7 +216,7 @@ async function connected(who: Who): Promise<Tried> {
   return { connection, refused };
 }
 
-/** NATS says what it refuses before it answers the ping of the flush; whoever watches for it has its turn after that. */
+/** NATS reports refusals before it answers the flush; the watcher of refusals runs after that. */
 async function settled(connection: NatsConnection): Promise<void> {
   await connection.flush();
   await new Promise((resolve) => setImmediate(resolve));

@@ -1,4 +1,4 @@
-/** What a controller answers by the subject that it was asked on, on a real nats-server. */
+/** A controller's answers on each kind of subject, on a real nats-server. */
 import test from 'ava';
 import { openConnection, QuorateError } from '../../messaging/index.js';
 import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';

@@ -127,7 +127,7 @@ test('a new leader that does not know yet what is committed tells routers of no 
         id,
         url: nats.url,
         voters: ids,
-        // Who leads is handed over here, and not elected because the machine stood still.
+        // Leadership moves only by transfer here, and not because the machine stood still.
         timing: { ...defaultTiming, electionTimeoutTicks: 10 * defaultTiming.electionTimeoutTicks },
         onLeadership: () => onLeadership.get(id)?.(),
         hears: (message) => (id === 'a' ? knowingOf(message, heldAt) : message),

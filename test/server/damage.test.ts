@@ -1,4 +1,4 @@
-/** What somebody is told whose controller is out of service for damage. That it is so: test/e2e/damage.test.ts. */
+/** The advice for a controller that is out of service for damage. test/e2e/damage.test.ts tests the behaviour. */
 import test from 'ava';
 import { QuorateError } from '../../messaging/index.js';
 import { initialConfiguration } from '../../node/raft/index.js';

@@ -1,7 +1,6 @@
 /**
- * Controllers that are all started by one command begin exactly one cluster, whoever hears whom. Many small worlds: messages
- * are lost, links are cut, processes restart; what is on a disk stays there. A cluster is served by those of one plan that
- * reach each other and are a majority of it.
+ * Controllers started by one command begin exactly one cluster. In many small worlds, messages are lost, links are cut, and
+ * processes restart with their disks. A cluster is served by a majority of one plan's controllers that reach each other.
  */
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
@@ -156,7 +155,7 @@ class World {
     founding.start();
   }
 
-  /** Who reaches a majority of its plan is served by it. */
+  /** Lets each controller serve that reaches a majority of its plan. */
   elect(): void {
     for (const machine of this.machines) {
       const { plan } = machine;
@@ -212,7 +211,7 @@ class World {
         this.#events = this.#events.filter((each) => each !== event);
         this.now = event.at;
         event.call();
-        // Whatever waits for this event goes on before the next.
+        // Promises that wait for this event continue before the next event.
         await new Promise((resolve) => setImmediate(resolve));
       }
       this.now = next + 500;

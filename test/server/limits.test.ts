@@ -1,4 +1,4 @@
-/** What one sender may ask, and that a flood of one neither takes the turn of the event loop nor the answers of the others. */
+/** The limits for one sender: its flood blocks neither the event loop nor the answers to others. */
 import test from 'ava';
 import { openConnection } from '../../messaging/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../messaging/schemas/api.js';
@@ -172,7 +172,7 @@ async function serverWith(requestsPerSecondMax: number) {
   } as unknown as ApiHandlers;
   const server = new ApiServer({
     ...{ connection, subjects, nodeId: 'n1', log, handlers, requestsPerSecondMax },
-    // Time stands still: what is left does not come back.
+    // Time stands still, so the allowance is not refilled.
     now: () => 0,
   });
   server.start();

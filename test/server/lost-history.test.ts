@@ -1,4 +1,4 @@
-/** What routers must show before a new timeline begins for them, and how often one of them can cause that. */
+/** The evidence from routers that begins a new timeline, and how often one router can cause that. */
 import test from 'ava';
 import type { Position } from '../../messaging/index.js';
 import { epochStepMax, isBeyond, LostHistory } from '../../node/server/leader/lost-history.js';

@@ -1,4 +1,4 @@
-/** `$SRV`: what any NATS tool asks, answered where all who may ask also listen, and nowhere else. */
+/** `$SRV` requests of NATS tools are answered only on the operators' shared inbox. */
 import test from 'ava';
 import { openConnection } from '../../messaging/index.js';
 import { subjectsOf } from '../../messaging/subjects.js';

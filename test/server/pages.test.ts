@@ -1,4 +1,4 @@
-/** Pages of entities are read in pieces: what a piece may cost has a bound, and together they are what one read would find. */
+/** Pages of entities are read in pieces of bounded cost, which together equal a single read. */
 
 import test from 'ava';
 import type { Entity } from '../../messaging/index.js';

@@ -38,7 +38,7 @@ test('where NATS carries too little an alarm says so, no controller ends, and a 
     what: 'the next event',
     timeoutMs: 60_000,
   });
-  // The index before it shows whoever follows that there was another change.
+  // The previous index shows a reader that it missed a change.
   const seen = heard.filter((each) => each !== last).map(({ position }) => position.index);
   t.true(last.previousIndex > Math.max(...seen));
   t.true(cluster.node('n1').isRunning());

@@ -1,4 +1,4 @@
-/** What a leader tells of its followers. */
+/** A leader's report on its followers. */
 import test from 'ava';
 import { progressViews } from '../../node/server/status.js';
 import { Cluster } from '../raft/harness/cluster.js';

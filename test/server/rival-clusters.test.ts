@@ -1,4 +1,4 @@
-/** Of two clusters of one name only one answers, and both come to the same one. */
+/** Only one of two clusters with the same name answers, and both choose the same one. */
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
 import { Alarms } from '../../node/server/alarms.js';

@@ -1,4 +1,4 @@
-/** Who is heard: the newest life of each controller, and whether two processes speak under one id. */
+/** The status board keeps the newest life of each controller, and notices two processes under one id. */
 import test from 'ava';
 import { subjectsOf } from '../../messaging/index.js';
 import { StatusBoard } from '../../node/server/status-board.js';

@@ -1,4 +1,4 @@
-/** Which history counts: what a controller does about the timelines that others say they stand on. */
+/** A controller's reaction to the timelines that other controllers report. */
 import test from 'ava';
 import type { NodeStatus, Timeline } from '../../messaging/index.js';
 import { Alarms } from '../../node/server/alarms.js';

@@ -1,4 +1,4 @@
-/** An undo is made of ordinary changes: what they are, in which order, and what stands in their way. */
+/** An undo consists of ordinary changes: their content, their order, and their conflicts. */
 import test from 'ava';
 import type { ApiParsedParams, Entity } from '../../messaging/index.js';
 import { nthRequestId, QuorateError } from '../../messaging/index.js';

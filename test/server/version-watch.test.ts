@@ -1,4 +1,4 @@
-/** Members of versions that do not understand each other: what an operator is told, and when no longer. */
+/** The alarm for members without a common protocol version, and its end. */
 import test from 'ava';
 import { Alarms } from '../../node/server/alarms.js';
 import { VersionWatch } from '../../node/server/watch/versions.js';

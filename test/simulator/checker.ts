@@ -1,7 +1,7 @@
 /**
- * What must hold at every step, whatever happens: checked from outside, on what members have on disk, what they send, and
- * what they apply. It knows Raft's promises and none of its code; majorities are counted here once more. One checker is for
- * one log: recovery begins another, and what is left of the old one must still keep its promises to itself.
+ * Checks the invariants at every step from outside: on the members' disks, their messages, and their applied entries. It
+ * uses none of the core's code, and counts majorities itself. Each log has its own checker, because a recovery begins a new
+ * log while the remains of the old one must stay consistent.
  */
 import type { Timeline } from '../../messaging/position.js';
 import type { AppliedEntry } from '../../node/cluster/member.js';
@@ -26,7 +26,7 @@ export interface Violation {
   readonly atMs: number;
 }
 
-/** What the checker sees of a member that runs. */
+/** The checker's view of a running member. */
 export interface Watched {
   readonly id: NodeId;
   readonly role: Role;
@@ -37,18 +37,18 @@ export interface Watched {
   status(): RaftStatus;
 }
 
-/** What is remembered of one member. */
+/** The checker's record of one member. */
 export interface Remembered {
   readonly id: NodeId;
   readonly disk: SimulatedDisk;
   role: Role;
   term: Term;
   commit: Index;
-  /** What it has applied: before the event that is being looked at, in it, and last now. At least one, but on a blank one. */
+  /** The configurations applied before and during the present event, newest last. Empty only on a blank member. */
   configurations: Configuration[];
-  /** Its disk is compared with what is committed up to here. */
+  /** The disk was compared with the committed entries up to here. */
   verified: Index;
-  /** What it has told of in this life, up to here. */
+  /** The last entry that the member reported as applied in this life. */
   told: Index;
   /** Pre-votes that were delivered to it in this life, by the term they are for. */
   readonly preVotes: Map<Term, Set<NodeId>>;
@@ -100,7 +100,7 @@ export class Checker {
   readonly #configurations: { readonly index: Index; readonly configuration: Configuration }[] = [];
   /** Where each request took effect, on the present timeline. */
   readonly requests = new Map<string, Index>();
-  /** What took effect on an earlier one: a restore forgets it, so that it may take effect once more. */
+  /** Requests that took effect on an earlier timeline. A restore forgets them, so they may take effect again. */
   readonly takenBack = new Set<string>();
   readonly furtherEffects: string[] = [];
   /** Whether requests that were judged changed anything, on this timeline and on those before. */
@@ -120,7 +120,7 @@ export class Checker {
     this.#surroundings.violate(check, text);
   }
 
-  /** What a new cluster begins with counts as committed. */
+  /** The initial state of a new cluster counts as committed. */
   begin(index: Index, term: Term, configuration: Configuration): void {
     this.#committed[index] = { term, inTerm: term, outcome: undefined };
     this.committedIndex = index;
@@ -128,7 +128,7 @@ export class Checker {
     this.#configurations.push({ index, configuration });
   }
 
-  /** Of requests that were judged before this log began: a retry is answered as then. */
+  /** Records a request that was judged before this log began; a retry must get the same answer. */
   inherit(requestId: string, index: Index, changed: boolean): void {
     if (changed) this.requests.set(requestId, index);
     this.#judgedNow.set(requestId, changed);
@@ -167,7 +167,7 @@ export class Checker {
     });
   }
 
-  /** Somebody asked for another transfer, perhaps in the moment in which the last one was given up. */
+  /** Another transfer was requested, perhaps just when the last one was given up. */
   transferAsked(id: NodeId): void {
     const record = this.records.get(id);
     if (record !== undefined) record.transferSince = undefined;
@@ -189,7 +189,7 @@ export class Checker {
     const { id, role, term } = member;
     if (term < record.term) this.violate('term falls', `${id} went from term ${record.term} to ${term}`);
     if (term > this.#termMax) {
-      // Whoever asks the others for the ends of their logs does so in a new term.
+      // A doubtful member enters a new term to ask for the ends of the others' logs.
       if (role !== 'candidate' && role !== 'leader' && !member.isDoubtful)
         this.violate('term from nowhere', `${id} is in term ${term}, which nobody has begun`);
       this.#termMax = term;
@@ -218,7 +218,7 @@ export class Checker {
     const { disk } = record;
     const applied = disk.model.meta()?.position.index ?? 0;
     for (let index = applied + 1; index <= record.commit; index += 1) {
-      // It would count by a configuration that others have left.
+      // The candidate would count by a configuration that others have left.
       if (disk.entryAt(index)?.type === 'configuration')
         this.violate(
           'campaign by an outdated configuration',
@@ -246,7 +246,7 @@ export class Checker {
         'election by a quorum',
         `${id} leads term ${term} without durable votes of a majority of its configuration`,
       );
-    // Leader completeness: what was committed in earlier terms is in its log.
+    // Leader completeness: the leader's log holds every entry committed in earlier terms.
     let index = this.committedIndex;
     while (index > 0 && (this.#committed[index]?.inTerm ?? 0) >= term) index -= 1;
     const committed = this.#committed[index];
@@ -265,11 +265,11 @@ export class Checker {
     const { commit, term, role } = member;
     if (commit < record.commit)
       this.violate('commit index falls', `${id} went from commit index ${record.commit} to ${commit}`);
-    // One that has just applied its own removal leads no more.
+    // A leader that has just applied its own removal has already stepped down.
     const leads = role === 'leader' || (record.role === 'leader' && record.term === term);
     if (leads && commit > this.committedIndex) {
       for (let index = this.committedIndex + 1; index <= commit; index += 1) {
-        // What a leader has not written yet it has appended itself.
+        // Entries that are not yet on the leader's disk are of its own term.
         const entryTerm = index <= disk.lastIndex ? (disk.termAt(index) ?? term) : term;
         this.#committed[index] = { term: entryTerm, inTerm: term, outcome: undefined };
       }
@@ -295,7 +295,7 @@ export class Checker {
     const term = this.#committed[index]?.term;
     const holds = (voter: NodeId): boolean => {
       const disk = this.records.get(voter)?.disk;
-      // It had it, and owes it: see storage.md.
+      // The member lost this entry and owes it: see storage.md.
       const isOwed = disk !== undefined && disk.lastIndex < index && (disk.debt?.index ?? 0) >= index;
       return (
         isOwed ||
@@ -409,7 +409,7 @@ export class Checker {
       case 'snapshot':
         if (message.type === 'snapshot') count(this.#coverage, 'snapshot: offered');
         if (this.leaders.get(message.term) !== id) {
-          // It may have been elected in this very event.
+          // The member may have been elected in this very event.
           this.observe(member);
           if (this.leaders.get(message.term) !== id)
             this.violate(
@@ -429,7 +429,7 @@ export class Checker {
     }
   }
 
-  /** It is on disk; or a later term is, so that no other can be given in this one. */
+  /** The vote must be on disk, or else a later term, which rules out another vote in this one. */
   #checkVote({ id, disk }: Remembered, term: Term, vote: NodeId): void {
     if (disk.hardState.term > term) this.#noteVote(term, id, vote, disk);
     else if (this.#votes.get(term)?.get(id)?.includes(vote) !== true)
@@ -455,7 +455,7 @@ export class Checker {
     count(this.#coverage, 'transfer: told to campaign');
     const target = this.records.get(to)?.disk;
     if (target === undefined || target.logLost || target.debt !== null || target.isSetBack) return;
-    // It follows a later leader, who took entries back, and will not listen.
+    // The target follows a later leader, which may have replaced entries, and ignores this message.
     if (target.hardState.term > disk.hardState.term) return;
     for (let index = target.lastIndex + 1; index <= disk.lastIndex; index += 1) {
       if (disk.entryAt(index)?.type !== 'configuration')
@@ -466,7 +466,7 @@ export class Checker {
     }
   }
 
-  /** What is acknowledged is on disk, and is what the leader has. */
+  /** Acknowledged entries must be on disk, and equal the leader's. */
   #checkAcknowledgement({ id, disk }: Remembered, term: Term, index: Index): void {
     if (disk.hardState.term < term)
       this.violate(
@@ -516,7 +516,7 @@ export class Checker {
     }
   }
 
-  /** After what `delivered` announced: whoever it follows now, and has just heard of, is its leader. */
+  /** Called after `delivered`: notes that the member has just heard its leader. */
   followed(member: Watched, { type, from, term, life = 0 }: Message): void {
     if (type !== 'append' && type !== 'heartbeat' && type !== 'snapshot') return;
     const record = this.records.get(member.id);
@@ -535,7 +535,7 @@ export class Checker {
     return member.leader !== undefined && record.ticks - record.leaderHeardAt < this.#electionTimeoutTicks;
   }
 
-  /** What it believes of itself is so. */
+  /** The member's status must match the facts. */
   #checkBeliefs(record: Remembered, member: Watched): void {
     const { id, disk } = record;
     const { stable, firstIndex, applied, configuration, transferTarget } = member.status();
@@ -546,7 +546,7 @@ export class Checker {
       );
     const known = disk.model.meta()?.configuration;
     const isInstalling = firstIndex > disk.point.index + 1;
-    // A full disk took the model's last transaction back: what it held comes again from the log, and the core knows it still.
+    // A full disk took back the model's last transaction. The log brings it again, and the core still counts it as applied.
     const hasFallenBack = (disk.model.meta()?.position.index ?? 0) < applied;
     if (!isInstalling && !hasFallenBack && known !== undefined && !isSameConfiguration(known, configuration))
       this.violate('core and model', `${id}: its core and its model hold different configurations`);
@@ -592,7 +592,7 @@ export class Checker {
     for (const { outcome } of entries) {
       if (outcome.type !== 'configured' || record === undefined) continue;
       record.configurations.push(outcome.after);
-      // Who has just been added counts as heard of.
+      // A member that was just added counts as heard.
       record.leaderSince = record.ticks;
     }
     this.observe(member);
@@ -656,7 +656,10 @@ export class Checker {
     if (code !== 'paused' && command !== undefined && 'requestId' in command) this.#judged(command.requestId, false);
   }
 
-  /** Once on each timeline: what was judged on an earlier one as well may have done something that its client was not told of. */
+  /**
+   * A request is judged once per timeline. One that was also judged on an earlier timeline may have an effect that its
+   * client never heard of.
+   */
   #judged(requestId: string, changed: boolean): void {
     if (this.#judgedNow.has(requestId)) return;
     const before = this.#judgedEarlier.get(requestId);
@@ -668,7 +671,7 @@ export class Checker {
     return this.#judgedEarlier.has(requestId);
   }
 
-  /** The model was exchanged, and whoever did it ended before it told anybody: for it, the entry is done. */
+  /** The model was exchanged, and the process died before it reported that. The entry counts as applied there. */
   #restoredBeforeItDied(disk: SimulatedDisk): void {
     const position = disk.model.meta()?.position;
     if (position === undefined || position.timeline.epoch <= this.#epoch) return;
@@ -745,7 +748,7 @@ export class Checker {
     return this.#configurations.at(-1)?.configuration;
   }
 
-  /** When a leader takes a change of membership on: called by whoever proposed it. */
+  /** Called by the proposer when a leader accepts a change of membership. */
   changeAccepted(member: Watched, appliedIndex: Index, lastIndexBefore: Index): void {
     const record = this.records.get(member.id);
     if (record === undefined) return;

@@ -23,15 +23,15 @@ interface Request {
   /** Absent: the client gave up, or still waits. */
   answer: Answer | undefined;
   returnedAt: number;
-  /** It took effect once more, after a restore. */
+  /** How often the request took effect again after a restore. */
   furtherEffects: number;
 }
 
 interface Answer {
   readonly output: EntityOutput;
-  /** On which log whoever answered stood. */
+  /** The log of the member that answered. */
   readonly log: Log;
-  /** It was judged before that log began: this is what was said then. */
+  /** The request was judged before that log began, and this is the answer from then. */
   readonly isInherited: boolean;
 }
 
@@ -46,7 +46,7 @@ export class Client {
   readonly #random: Random;
   #count = 0;
   #open = 0;
-  /** What it last saw of each key. */
+  /** The version that this client last saw of each key. */
   readonly #seenVersion = new Map<string, number>();
   readonly #requests = new Map<string, Request>();
 
@@ -81,7 +81,7 @@ export class Client {
     return { type: 'delete', version };
   }
 
-  /** Several at once, and without waiting for the answers: what fills windows and batches. */
+  /** Sends several writes without waiting for answers, to fill windows and batches. */
   burst(writes: number, target: SimulatedController | undefined): void {
     for (let made = 0; made < writes; made += 1) {
       const key = `k${this.#random.between(1, this.#world.plan.keys)}`;
@@ -191,7 +191,7 @@ export class Client {
           return answer(undefined);
         }
         const { outcome } = result.entry;
-        // It did not happen, and may when the pause is over.
+        // The write had no effect, and may succeed after the pause.
         if (outcome.type === 'refused' && outcome.code === 'paused') return answer(undefined);
         if (outcome.type === 'refused') return answer({ type: 'refused', code: outcome.code });
         if (outcome.type !== 'changed')
@@ -223,7 +223,7 @@ export class Client {
     then();
   }
 
-  /** It took effect once more, on the timeline that a restore began: in the history, as if somebody had asked again. */
+  /** The request took effect again on a restore's timeline. The history counts that as another request. */
   noteFurtherEffect(requestId: string): void {
     const request = this.#requests.get(requestId);
     if (request !== undefined) request.furtherEffects += 1;
@@ -233,16 +233,16 @@ export class Client {
     for (const [requestId, { input }] of this.#requests) if (input.type !== 'get') yield requestId;
   }
 
-  /** Of writes: request ids that were answered with success by members of that log. */
+  /** Ids of the writes that members of that log acknowledged. */
   *acknowledgedIn(log: Log): Generator<string> {
     for (const [requestId, { input, answer }] of this.#requests)
       if (input.type !== 'get' && answer?.log === log && answer.output.type === 'entity') yield requestId;
   }
 
   /**
-   * What was asked of members of that log, and what they said. What was never answered, or by members of another log, may still
-   * have happened. What was judged before that log began is part of what it began with. `only`: of these
-   * requests, and whether what was answered counts.
+   * The requests to members of that log, with their answers. A request without an answer from that log may still have taken
+   * effect. Requests judged before the log began are part of its initial state. `only` selects requests, and says for each
+   * whether its answer counts.
    */
   historyIn(log: Log, only?: ReadonlyMap<string, boolean>): readonly EntityOperation[] {
     const operations: EntityOperation[] = [];
@@ -260,7 +260,7 @@ export class Client {
   }
 }
 
-/** What the model holds of it. */
+/** The state of a key in the model. */
 export function entityStateOf(model: ModelStore, key: string): EntityState {
   const entity = model.get(entityKind, key);
   return entity === undefined ? null : { version: entity.version, value: Number(entity.spec['cost']) };

@@ -41,7 +41,7 @@ interface PeerRequest {
 }
 
 const pace = { describeTimeoutMs: 150, retryWaitMs: 10, noRoomWaitMs: 100 };
-/** Without room a controller does not start; whoever looks after it starts it again. */
+/** A controller does not start on a full disk; its supervisor tries again after this time. */
 const startAgainMs = 40;
 
 /** A process: its storage, and what it does beside Raft. */
@@ -78,15 +78,15 @@ export class SimulatedController {
   knowsRemoved = false;
   life: Life | undefined;
   #process: Process | undefined;
-  /** Of the process that runs, or ran last. */
+  /** The build of the present or last process. */
   build = thisBuild;
-  /** Whoever looks after it does not start it: it is lost, or thought to be. */
+  /** The controller is lost, or thought to be, so its supervisor does not start it. */
   isGone = false;
-  /** Of a blank one: the log that it is to join. */
+  /** The log that a blank controller is to join. */
   #joins: Log | undefined;
   /** Blank, and there: an operation may make it a member. */
   #awaitsJoining = false;
-  /** Processes of this controller, counted: what was begun in one is nothing to the next. */
+  /** Counts the processes of this controller, so that the work of one does not reach the next. */
   #lives = 0;
   #paused = false;
   readonly #deferred: (() => void)[] = [];
@@ -126,7 +126,7 @@ export class SimulatedController {
     return this.life !== undefined;
   }
 
-  /** It has a process, with a member or without. */
+  /** Whether the controller has a process, with or without a member. */
   get isAlive(): boolean {
     return this.#process !== undefined;
   }
@@ -183,7 +183,7 @@ export class SimulatedController {
     this.start();
   }
 
-  /** Starts blank, and answers whoever wants to make a member of it. */
+  /** Starts blank, and waits to be joined. */
   awaitJoining(): void {
     this.#awaitsJoining = true;
     this.start();
@@ -388,7 +388,7 @@ export class SimulatedController {
     member.start();
   }
 
-  /** What an operation asks of the member, the checker is told. */
+  /** Tells the checker of the changes that an operation asks of the member. */
   #watchChanges(member: Member, watched: Watched): void {
     const { checker } = this.log;
     const propose = member.proposeConfChange.bind(member);
@@ -414,7 +414,7 @@ export class SimulatedController {
       );
   }
 
-  /** The process ends at once. A kill leaves what was written; a loss of power only what was synced. */
+  /** Ends the process at once. A kill keeps written data; a loss of power keeps only synced data. */
   crash(how: 'kill' | 'power'): void {
     if (this.#process === undefined) return;
     this.life = undefined;
@@ -432,7 +432,7 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
-  /** Its disk was emptied, and it is told to come back under its name, as a leader does that hears it blank. */
+  /** Calls an emptied controller back under its name, as a leader does. */
   comeBack(): void {
     this.#joins = this.#world.log;
     this.disk.identity = this.#identity();
@@ -495,13 +495,13 @@ export class SimulatedController {
     damage.outOfService(error);
     this.#world.cover('role: out of service');
     this.crash('kill');
-    // Whoever looks after it starts it again, which is refused.
+    // The supervisor starts the controller again, and that start is refused.
     this.#world.restartLater(this, startAgainMs);
   }
 
   // ----------------------------------------------------------------------------------------------------------- a recovery
 
-  /** All that serves and writes stops, but the process. */
+  /** Stops serving and writing; the process stays. */
   endMember(standing: Standing): void {
     this.standing = standing;
     const { life } = this;
@@ -516,7 +516,7 @@ export class SimulatedController {
     if (isAlone) this.life?.member.campaign();
   }
 
-  /** Recovery began another log, and this one is heard of. What it holds stays on its disk. */
+  /** The controller hears of the log that a recovery began. Its own data stays on its disk. */
   leaveBehind(by: NodeId, logTimeline: Timeline): void {
     const process = this.#process;
     if (process === undefined || this.isLeftBehind) return;
@@ -578,7 +578,7 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
-  /** It goes on: it may be the only one that knows that its removal is committed, and others may have to hear that from it. */
+  /** The member keeps running, because it may be the only one that knows that its removal is committed. */
   #onRemoved(): void {
     this.knowsRemoved = true;
     this.#world.cover('membership: knows that it is removed');
@@ -711,7 +711,7 @@ export class SimulatedController {
     if (process !== undefined) this.inLife(process.number, () => process.office?.hear(status));
   }
 
-  /** What all others that it reaches say of themselves now, as far as it comes in time. */
+  /** The statuses of the reachable controllers that arrive in time. */
   collect(listenMs: number): Promise<readonly NodeStatus[]> {
     const world = this.#world;
     const heard: NodeStatus[] = [];
@@ -809,7 +809,7 @@ export class SimulatedController {
   }
 }
 
-/** What is the disk's fault and not the member's. */
+/** Whether the disk caused the error, and not the member. */
 function isDiskTrouble(error: unknown): boolean {
   return (
     error instanceof QuorateError &&

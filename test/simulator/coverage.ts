@@ -13,7 +13,7 @@ export function addCoverage(sum: Coverage, part: Coverage): void {
 
 interface Section {
   readonly title: string;
-  /** Of what is counted. */
+  /** Prefixes of the counters in this section. */
   readonly prefixes: readonly string[];
   readonly expected: readonly string[];
 }
@@ -170,7 +170,7 @@ export const sections: readonly Section[] = [
   },
 ];
 
-/** One line for each, by section; what was never reached with a nought. */
+/** One line for each counter, by section, with a zero for those never reached. */
 export function describeCoverage(coverage: Coverage): readonly string[] {
   return sections.flatMap(({ title, prefixes, expected }) => {
     const reached = Object.keys(coverage).filter((what) => prefixes.some((each) => what.startsWith(each)));

@@ -1,9 +1,9 @@
 /**
- * A disk that forgets, tears, fills up, fails and rots, and the storage that a member keeps on it. `SimulatedDisk` is what
- * outlives a process; `SimulatedStorage` is what one life of a member sees. The promises are those of `node/storage`:
- *  - the log, term and vote are on disk when `persist` returns; a commit index alone goes with the next write;
- *  - the model is in a write-ahead log that is synced by `makeDurable` only: a loss of power takes its last transactions;
- *  - an install exchanges model and log at once, or not at all.
+ * A disk that forgets, tears, fills up, fails and rots, and the storage that a member keeps on it. `SimulatedDisk` outlives
+ * a process; `SimulatedStorage` belongs to one life of a member. The promises are those of `node/storage`:
+ * - the log, term and vote are on disk when `persist` returns; a commit index alone goes with the next write;
+ * - the model is in a write-ahead log that is synced by `makeDurable` only: a loss of power takes its last transactions;
+ * - an install exchanges model and log at once, or not at all.
  */
 
 import { QuorateError } from '../../messaging/errors.js';
@@ -60,7 +60,7 @@ import { prepareAtOnce } from '../support/hash-at-once.js';
 import { MemoryModelStore } from '../support/memory-model-store.js';
 import type { Random } from '../support/random.js';
 
-/** What happens to the next write. `-stored`: it is on disk all the same; `-lost`: it is not (a torn batch is undone). */
+/** The fault of the next write. `-stored`: it is on disk all the same; `-lost`: it is not (a torn batch is undone). */
 export type WriteFault = 'crash-stored' | 'crash-lost' | 'error-stored' | 'error-lost';
 
 /** Thrown into the member that dies of it, and nowhere else. */
@@ -68,7 +68,7 @@ export class PowerLoss extends Error {
   override readonly name = 'PowerLoss';
 }
 
-/** What the disk needs of the world around it. */
+/** The disk's interface to the simulated world. */
 export interface DiskSurroundings {
   readonly random: Random;
   /** The first release counts its starts by one, and keeps no record of promises. */
@@ -79,25 +79,24 @@ export interface DiskSurroundings {
   later(delayMs: number, call: () => void): void;
   /** Now, before anything else happens, the power goes off. */
   powerOff(): void;
-  /** After each write of the log: what is on disk from now on. */
+  /** Called after each write of the log, with the stored data. */
   persisted(entries: readonly Entry[], hardState: HardState): void;
   installed(meta: ModelMeta): void;
   /** A new log has begun here: `before` is what this disk held of the old one. */
   recovered(meta: ModelMeta, model: ModelStore, before: LogBefore): void;
   fired(fault: string): void;
-  /** Its past was lost, or settled. */
+  /** The member became doubtful, or learned its debt. */
   doubted(what: string): void;
 }
 
-/** What a survivor held when it went on alone. */
+/** A survivor's log at the moment of a recovery. */
 export interface LogBefore {
   readonly meta: ModelMeta;
   readonly term: Term;
-  /** Of the last entry. */
   readonly lastIndex: Index;
   /** Undefined beyond the end; where the log was compacted, what is there is committed. */
   termAt(index: Index): Term | 'compacted' | undefined;
-  /** A restore whose file was not there: what stands at this index and behind it is given up. */
+  /** The index of a restore whose file was missing. Entries from here on are given up. */
   readonly stoppedAt: Index | undefined;
   /** A restore that the log held, and that was carried out on the way: it took back what stood before it. */
   readonly restoredAt: Index | undefined;
@@ -110,7 +109,7 @@ interface StagedBytes {
   bytes: Uint8Array;
 }
 
-/** A snapshot's bytes stand for its contents; who holds the right bytes gets the contents. Shared by the whole world. */
+/** Maps the bytes of each snapshot to its contents. Shared by the whole world. */
 export class SnapshotRegistry {
   readonly #files = new Map<
     string,
@@ -163,10 +162,10 @@ export class SnapshotRegistry {
   }
 }
 
-/** What a disk held at one moment, as it was synced. */
+/** The synced contents of a disk at one moment. */
 export type DiskImage = ReturnType<SimulatedDisk['image']>;
 
-/** What finds no room. */
+/** The files that have no room. */
 export type Fullness = 'nothing' | 'model' | 'everything';
 
 export class SimulatedDisk {
@@ -182,11 +181,11 @@ export class SimulatedDisk {
   pastsKeptBy: number | undefined;
   /** As the process sees it. */
   model = new MemoryModelStore();
-  /** As it would be after a loss of power, at the least. */
+  /** The part of the model that is certain to survive a loss of power. */
   durableModel = new MemoryModelStore();
   /** Transactions since then, in order. */
   redo: Redo[][] = [];
-  /** So many of them are written, though not synced; the others are gathered in the process. */
+  /** The number of these transactions that are written but not synced; the process holds the rest. */
   written = 0;
   staged: StagedBytes | undefined;
   /** A snapshot that is to be restored. */
@@ -197,9 +196,9 @@ export class SimulatedDisk {
   /** raft.db is gone, which starting must find out. */
   logLost = false;
 
-  /** Its files are others than those that the log was written to: starting finds that out. */
+  /** The files are copies, which the next start notices. */
   isCopy = false;
-  /** It went back, and its member has not been told yet what it owes for that. */
+  /** The disk went back, and its member has not learned its debt yet. */
   isSetBack = false;
   /** Votes up to this term may be forgotten. */
   forgottenTerm: Term = 0;
@@ -269,7 +268,7 @@ export class SimulatedDisk {
     for (const transaction of this.redo) for (const write of transaction) write(this.model);
   }
 
-  /** What was not synced is gone, but for some of it that happened to be written. */
+  /** Drops unsynced data, except for a random part that reached the disk. */
   losePower(random: Random): void {
     const kept = random.between(0, this.written);
     for (const transaction of this.redo.slice(0, kept)) for (const write of transaction) write(this.durableModel);
@@ -292,7 +291,7 @@ export class SimulatedDisk {
     this.rotten.clear();
   }
 
-  /** What starting looks at. What rots is met when it is read. */
+  /** The facts that a start looks at. Rotten entries show only when they are read. */
   facts(): DirectoryFacts {
     const damage = this.damagedMark === null ? [] : [this.damagedMark];
     const schema = { schema: 'current', schemaVersion: 1 } as const;
@@ -1033,7 +1032,7 @@ class SimulatedStaging implements Staging {
   }
 }
 
-/** What a new cluster begins with, durable. */
+/** Stores the initial state of a new cluster durably. */
 export function initialiseDisk(disk: SimulatedDisk, state: InitialState): void {
   const { snapshot, timeline, identity, hardState, members = [] } = state;
   const meta: ModelMeta = {

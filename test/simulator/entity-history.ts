@@ -1,7 +1,7 @@
 /**
- * What clients do to one entity, and what the model answers: a register with compare-and-set on its version. This is what
- * the histories of the simulator and of the chaos tests are judged by. Entities of different ids are independent as long as
- * they have different names and refer to nothing, which is how those clients use them.
+ * The sequential specification of one entity: a register with compare-and-set on its version. The histories of the simulator
+ * and of the chaos tests are judged by it. Entities of different ids are independent as long as they have different names
+ * and refer to nothing, which is how those clients use them.
  */
 import {
   checkLinearizable,
@@ -18,11 +18,11 @@ export type EntityInput =
   | { readonly type: 'delete'; readonly version: number | null }
   | { readonly type: 'get' };
 
-/** What happens to an entity: by clients, or by a restore, which puts another state in the place of what was. */
+/** An operation on an entity: a client's request, or a restore that replaces its state. */
 export type EntityEvent = EntityInput | { readonly type: 'restore'; readonly state: EntityState };
 
 export type EntityOutput =
-  /** Created, updated, deleted (then: what it was), or read. */
+  /** The entity that was created, updated or read, or its last state before a delete. */
   | { readonly type: 'entity'; readonly version: number; readonly value: number }
   /** Read: there is none. */
   | { readonly type: 'absent' }

@@ -1,4 +1,4 @@
-/** Virtual time: what is to happen, in the order of its moment; at the same moment, in the order in which it was asked for. */
+/** An event in virtual time. Events of the same moment run in the order in which they were scheduled. */
 
 export interface Scheduled {
   readonly at: number;

@@ -26,7 +26,7 @@ export class Faults {
   readonly restores: Restores;
   readonly recoveries: Recoveries;
   readonly operations: Operations;
-  /** What ends a fault that goes on. */
+  /** Functions that end the lasting faults. */
   readonly #undo = new Set<() => void>();
 
   constructor(world: World) {
@@ -48,7 +48,7 @@ export class Faults {
     }
   }
 
-  /** Somebody was elected: the time at which rules about changes are broken most easily. */
+  /** Called after an election, when the rules for changes of membership are easiest to break. */
   elected(): void {
     const world = this.#world;
     if (!world.isFaulty || world.plan.eagerChanges === 0 || !world.random.chance(world.plan.eagerChanges)) return;
@@ -62,8 +62,8 @@ export class Faults {
   }
 
   /**
-   * A snapshot is on its way, and takes so long that the log overtakes it: somebody else leads, who has all of the log, and
-   * much is written, so that the member that fetches compacts beyond what it then has in its hands.
+   * Delays a snapshot until the log overtakes it: a member with the whole log takes the lead, and so much is written that
+   * the fetching member compacts beyond the snapshot.
    */
   fetches(fetcher: SimulatedController): void {
     const world = this.#world;
@@ -88,7 +88,7 @@ export class Faults {
       });
   }
 
-  /** The world is kind from now on; who is down starts again. */
+  /** Ends all faults, and restarts the controllers that are down. */
   end(): void {
     const world = this.#world;
     world.isFaulty = false;
@@ -461,7 +461,7 @@ export class Faults {
     // Half of them at the end, where it may not be known to be committed yet.
     disk.rotten.add(nth % 2 === 0 ? disk.point.index + 1 + (nth % disk.entries.length) : disk.lastIndex);
     this.#world.cover('disk: an entry rots');
-    // What is not known to be committed is looked at by the next start.
+    // The next start checks the entries that are not known to be committed.
     if (nth % 4 === 1) this.#crash(subject, 'power', 20);
   }
 
@@ -488,7 +488,7 @@ export class Faults {
     });
   }
 
-  /** Copies a disk as it is now; later it is that again. Of two that ran from one disk, the first may come back after that. */
+  /** Copies a disk now, and restores the copy later. If two processes ran from one disk, the first may come back after that. */
   #setBack(
     subject: SimulatedController,
     { afterMs, downMs, twinMs, how }: Extract<Action, { type: 'set back' }>,
@@ -497,7 +497,7 @@ export class Faults {
     const image = subject.disk.image();
     world.queue.schedule(afterMs, () => {
       if (!world.isFaulty || !this.#maySpoil(subject)) return;
-      // Nobody could find out that a whole device went back, if none of the others knew better.
+      // A whole device that went back can only be noticed if the others remember more than it holds.
       const isNoticed = how === 'files' || this.#allKnowBetter(subject, image);
       if (!isNoticed) return;
       subject.crash('power');
@@ -582,7 +582,7 @@ export class Faults {
     const pick = (ids: readonly NodeId[]): NodeId | undefined => ids[nth % Math.max(1, ids.length)];
     const others = voters.filter((id) => id !== leader);
     const safe = this.#removable(configuration);
-    // Who is made a voter has caught up before: production waits for that.
+    // Production promotes a learner only after it has caught up.
     const able = learners.filter((id) => !this.#world.controllers.some((each) => each.id === id && isSpoilt(each)));
     switch (what) {
       case 'add learner':
@@ -654,7 +654,7 @@ export class Faults {
   }
 }
 
-/** It will not start again, perhaps it does not know it yet; or it gives no vote before it has what it lost. */
+/** Whether the controller cannot start again, or cannot vote until its debt is settled. */
 export function isSpoilt({ standing, disk }: SimulatedController): boolean {
   const isDamaged = disk.logLost || disk.damagedMark !== null || [...disk.rotten].some((index) => index > 0);
   return standing === 'refused' || isDamaged || disk.owes || disk.isSetBack;

@@ -22,16 +22,16 @@ export interface Operation<Input, Output> {
   /** Undefined where `output` is. */
   readonly returnedAt: number | undefined;
   /**
-   * Operations of unknown outcome with the same text here do the same, as far as anybody can tell. Of those the one that was
-   * called first is placed first: whatever a later one could be placed for, an earlier one can, so nothing is missed.
+   * Operations of unknown outcome with the same text here are interchangeable. The one called first is placed first, which
+   * misses no order, because it fits wherever a later one does.
    */
   readonly likeOthers?: string;
 }
 
-/** What one key does when operations come one at a time. */
+/** The behaviour of one key when operations come one at a time. */
 export interface SequentialModel<State, Input, Output> {
   readonly initial: State;
-  /** What follows, the very same object where nothing changes; `impossible` where this output cannot be. */
+  /** The next state, which is the same object if nothing changes; `impossible` if this output cannot occur. */
   step(state: State, input: Input, output: Output | undefined): State | typeof impossible;
   /** Equal for equal states only. */
   stateKey(state: State): string;
@@ -79,16 +79,16 @@ interface Moment {
   readonly isCall: boolean;
   previous: Moment | undefined;
   next: Moment | undefined;
-  /** Of a call: its return, absent where that was never learnt. */
+  /** For a call: its return, if it has one. */
   returns: Moment | undefined;
 }
 
 /**
  * At each place operations are tried in this order:
- * - `settled`: it returned and changes nothing (a read, a refusal). Whatever can follow without it can follow with it, so it
- *   is placed as soon as it fits, and where nothing can follow, nothing else is tried in its place.
+ * - `settled`: it returned and changes nothing (a read, a refusal). It rules out no later operation, so it is placed as soon
+ *   as it fits, and where nothing can follow, nothing else is tried in its place.
  * - `changing`: it returned.
- * - `unknown`: it did not. Most of these are needed by nobody, and to try them first would be to try their subsets.
+ * - `unknown`: it did not. Most of these are not needed, and to try them first would be to try their subsets.
  */
 type Kind = 'settled' | 'changing' | 'unknown';
 
@@ -108,7 +108,7 @@ class Search<State, Input, Output> {
   /** One bit for each operation that is placed. */
   readonly #bits: Uint32Array;
   readonly #stack: Placed<State>[] = [];
-  /** Of an operation that is like others: the one of them that was called before it. */
+  /** For each interchangeable operation: the one of its kind that was called before it. */
   readonly #earlierAlike: readonly (number | undefined)[];
   #unplaced: number;
   #longest: readonly number[] = [];
@@ -178,7 +178,7 @@ class Search<State, Input, Output> {
     const earlier = this.#earlierAlike[call.operation];
     if (earlier !== undefined && !this.#isPlaced(earlier)) return impossible;
     const after = this.#model.step(before, operation.input, operation.output);
-    // What need not be placed and changes nothing is better left where it is.
+    // Skip an optional operation that changes nothing.
     if (after === impossible || Object.is(after, before) !== (kind === 'settled')) return impossible;
     this.#flip(call.operation);
     const configuration = `${this.#placedKey()}|${this.#model.stateKey(after)}`;

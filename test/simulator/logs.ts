@@ -1,10 +1,11 @@
 /**
  * The logs that a cluster has had. A world begins with one. When the quorum is lost for good and a survivor goes on alone, a
- * new one begins, with a timeline of its own; members of the old one may come back and go on with it until they hear of that.
- * Each log is held to Raft's promises by a checker of its own, and each is judged by the history of what its members answered.
+ * new one begins, with a timeline of its own; members of the old one may come back and go on with it until they hear of
+ * that. Each log is held to Raft's promises by a checker of its own, and each is judged by the history of its members'
+ * answers.
  *
- * What a recovery may lose is what it said that it may lose, and no more: what was acknowledged and does not stand in the log
- * of the survivor that was chosen. All that stands there must be in the new model, once.
+ * A recovery may lose only the acknowledged writes that the chosen survivor's log lacks. Every write in that log must be in
+ * the new model, once.
  */
 import type { Timeline } from '../../messaging/position.js';
 import type { ModelMeta, ModelStore } from '../../node/model/index.js';
@@ -30,7 +31,7 @@ export interface Recovery {
   /** Nothing of the new log stands at or before it. */
   readonly index: Index;
   readonly parent: Log;
-  /** Of each key that clients write. */
+  /** The state of each key that clients write. */
   readonly states: ReadonlyMap<string, EntityState>;
   /** Requests whose outcome the survivor knew: a retry is answered by that. And whether clients can have been told just that. */
   readonly inherited: ReadonlyMap<string, boolean>;
@@ -60,7 +61,7 @@ export function beginRecoveredLog(world: World, recovered: RecoveredLog): Log {
   for (const requestId of world.requestIds()) {
     const row = model.outcomeOf(requestId);
     if (row === undefined) continue;
-    // One that was judged on each side of a restore may have been answered by what the restore took back.
+    // A request that was judged before and after a restore may have got the answer that the restore took back.
     const isAnswer = isCommittedHere(recovered, row.index) && !parent.checker.wasJudgedEarlier(requestId);
     inherited.set(requestId, isAnswer);
     checker.inherit(requestId, row.index, row.type !== 'refused');
@@ -87,7 +88,7 @@ function checkBeginning(world: World, { by, meta, before, parent }: RecoveredLog
   if (forgotten.length > 0) wrong(`${forgotten.join()} may come back as if nothing had been`);
 }
 
-/** What took effect, and stands in the survivor's log, is in the new model. */
+/** Every effective write in the survivor's log must be in the new model. */
 function checkNothingIsLost(world: World, recovered: RecoveredLog): void {
   const { by, model, before, parent } = recovered;
   const { checker } = parent;

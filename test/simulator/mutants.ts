@@ -12,7 +12,7 @@ import { type Mutation, mutations } from './mutations.js';
 import type { Failure, Summary } from './runner.js';
 
 const root = join(import.meta.dirname, '..', '..');
-/** Of this run; another one may be under way. */
+/** A folder for this run alone, because another run may be under way. */
 const copies = join(root, 'mutants', `${process.pid}`);
 
 const usage: Usage = {

@@ -20,7 +20,7 @@ export interface Mutation {
   /** Stands there exactly once. */
   readonly find: string;
   readonly replace: string;
-  /** What is broken by it. */
+  /** The rule that the mutation breaks. */
   readonly why: string;
   /** Where it shows in a few places only: which profile leads there. */
   readonly profile?: World;

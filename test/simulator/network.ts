@@ -13,7 +13,7 @@ export interface Filter {
   readonly delayMs?: number;
 }
 
-/** Who can be connected; more controllers than a schedule ever has. */
+/** Places in the network; more than any schedule has controllers. */
 export const placesMax = 16;
 const stragglerMs = 250;
 

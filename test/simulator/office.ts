@@ -1,7 +1,7 @@
 /**
- * What a controller of production does beside its member, as far as a recovery needs it: it says how it stands, hears how the
- * others stand, knows which log counts, and goes on alone when it is told to and may. All three are the production's own
- * (`node/server`); the office is the desk at which they sit.
+ * The parts of a controller that a recovery needs besides the member: it publishes its status, hears the others, knows which
+ * log counts, and recovers on request. They are the production code of `node/server`; the office connects them to the
+ * simulation.
  */
 
 import type { Timeline } from '../../messaging/position.js';
@@ -56,7 +56,7 @@ export class Office {
     this.#startedAt = clock.now();
     this.alarms = new Alarms(clock, () => this.changed());
     const nodeId = controller.id;
-    // It is told what comes, and never subscribes.
+    // The simulation feeds the board, which never subscribes.
     this.board = new StatusBoard({
       ...{ clock, nodeId, subjects: subjectsOf(clusterName), onMismatch: () => undefined, onTwin: () => undefined },
       connection: undefined as never,

@@ -1,6 +1,6 @@
 /**
- * Operations as operators start them, while faults happen: the service that runs them on a leader, its engine and workflows are
- * the production's (`node/server/operations/index.ts`, `node/workflows`). What they would publish on NATS goes nowhere here.
+ * Operations as operators start them, while faults happen: the service that runs them on a leader, its engine and workflows
+ * are the production's (`node/server/operations/index.ts`, `node/workflows`). Their NATS messages are dropped.
  */
 
 import { toQuorateError } from '../../messaging/errors.js';
@@ -68,7 +68,7 @@ export class Operations {
     world.onOperation = (model, term) => this.#changed(model, term);
   }
 
-  /** What still runs, by what this model says. */
+  /** The running operation in this model. */
   underWay(model: ModelStore): Operation | undefined {
     return model
       .records('operation')
@@ -104,7 +104,7 @@ export class Operations {
     }
   }
 
-  /** Of whoever leads now. Who dies in the midst of it answers nothing, and is asked again. */
+  /** Asks the present leader, and asks again if it dies before it answers. */
   #ask(parameters: WorkflowParameters, requestId: string, attemptsLeft: number): void {
     const world = this.#world;
     if (!world.isFaulty || attemptsLeft === 0) return;

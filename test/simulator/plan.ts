@@ -1,8 +1,8 @@
 /**
- * What one schedule will do, drawn from its seed before it begins: how many members, how fast, how bad the network is, and
- * a list of what is done to them and when. It is plain data, so that a failing schedule can be made smaller by leaving
- * parts of it out. Each schedule draws which kinds of faults it has at all ("swarm testing", Groce and others 2012): many
- * bugs need one kind of fault again and again, and are drowned when all kinds come at once.
+ * The plan of one schedule, drawn from its seed before it begins: how many members, how fast, how bad the network is, and a
+ * list of timed faults. It is plain data, so that a failing schedule can be made smaller by leaving parts of it out. Each
+ * schedule draws which kinds of faults it has at all ("swarm testing", Groce and others 2012): many bugs need one kind of
+ * fault again and again, and are drowned when all kinds come at once.
  */
 import type { CompactionPolicy } from '../../node/cluster/compaction.js';
 import type { MemberTiming } from '../../node/cluster/timing.js';
@@ -10,7 +10,7 @@ import type { Message, RaftLimits } from '../../node/raft/types.js';
 import { type Random, seededRandom } from '../support/random.js';
 import type { Fullness, WriteFault } from './disk.js';
 
-/** Who is meant, decided when it happens. `nth` picks among those that fit. */
+/** The target of an action, chosen when it happens. `nth` picks among the controllers that fit. */
 export interface Who {
   readonly role: 'leader' | 'follower' | 'learner' | 'any';
   readonly nth: number;
@@ -32,7 +32,7 @@ export type MembershipAction =
 export const simulatedWorkflows = ['join', 'remove', 'replace', 'promote', 'demote', 'transfer'] as const;
 export type SimulatedWorkflow = (typeof simulatedWorkflows)[number];
 
-/** What of a controller's cannot be written any more, and for how long. */
+/** The files of a controller that become unwritable, and for how long. */
 export interface Filling {
   readonly what: Exclude<Fullness, 'nothing'>;
   readonly forMs: number;
@@ -93,7 +93,10 @@ export type Action = { readonly at: number } & (
   | { readonly type: 'rot chunk'; readonly who: Who }
   | { readonly type: 'rot snapshot'; readonly who: Who }
   | { readonly type: 'lose log'; readonly who: Who }
-  /** Its disk becomes later what it is now; `twinMs` after that, unless 0, what it was before. `blocks`: the files are the same. */
+  /**
+   * The disk is later set back to its present state. `twinMs` after that, unless 0, the original returns. `blocks`: the
+   * files keep their identity.
+   */
   | {
       readonly type: 'set back';
       readonly who: Who;
@@ -125,7 +128,7 @@ export type Action = { readonly at: number } & (
       readonly pauses: boolean;
       readonly rots: boolean;
     }
-  /** A majority of the voters is lost, and somebody goes on with a survivor. Perhaps the lost come back all the same. */
+  /** A majority of the voters is lost, and an operator recovers a survivor. The lost voters may still come back. */
   | {
       readonly type: 'recover';
       readonly nth: number;
@@ -133,7 +136,7 @@ export type Action = { readonly at: number } & (
       readonly survivors: number;
       readonly withLearners: boolean;
       readonly how: 'kill' | 'power';
-      /** Until somebody does something about it. */
+      /** The time until the operator acts. */
       readonly waitMs: number;
       readonly choice: 'best' | 'other';
       readonly offline: boolean;
@@ -163,7 +166,7 @@ export interface Plan {
     readonly inOrder: boolean;
     readonly loss: number;
     readonly duplication: number;
-    /** Of messages that come much later. */
+    /** The share of messages that arrive much later. */
     readonly straggling: number;
   };
   /** Share of steps of a turn after which the disk takes time, and others come in between. */
@@ -182,7 +185,7 @@ export interface Plan {
   readonly thinkMs: number;
   /** Operations of all clients together. */
   readonly operationsMax: number;
-  /** Of controllers, in turns: the voter with the highest leads where it is well. Empty: nobody is preferred. */
+  /** Priorities given to the controllers in turn; the healthy voter with the highest leads. Empty: no preference. */
   readonly priorities: readonly number[];
   /** When faults end. */
   readonly faultsMs: number;
@@ -433,7 +436,7 @@ function drawOperation(random: Random, faultsMs: number): Action {
   };
 }
 
-/** Of the schedules that are not made for restores. */
+/** The share of schedules of other profiles that get a restore. */
 const restoresShare = 0.08;
 
 type Kind = keyof typeof drawers;
@@ -610,7 +613,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   const random = seededRandom(seed);
   const recovers = profile === 'recoveries';
   const operates = profile === 'operations';
-  // It takes a while until nobody is heard to lead, and again until those that come back have heard.
+  // A recovery needs time: until no leader is heard, and until returning members have heard of it.
   const faultsMs = random.between(300, 1_400) + (recovers || operates ? 1_000 : 0);
   const tickMs = random.pick([10, 15, 20]);
   const voters = random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5]);

@@ -18,18 +18,18 @@ interface Running {
   readonly action: RecoverAction;
   readonly lost: readonly SimulatedController[];
   readonly survivors: readonly SimulatedController[];
-  /** What is being tried: on which process. */
+  /** The process on which a recovery is being tried. */
   attempt: { readonly on: SimulatedController; readonly process: number | undefined } | undefined;
   attemptsLeft: number;
 }
 
-/** What a recovery does to the world beside asking for it. */
+/** A recovery's effects on the world, besides the request itself. */
 export interface Hands {
   /** No message passes between the two for so long. */
   cut(one: readonly SimulatedController[], other: readonly SimulatedController[], forMs: number): void;
   /** A blank controller is joined to who leads. */
   join(): void;
-  /** A new log has begun: what ran on the old one is over. */
+  /** A new log has begun, which ends the operations of the old one. */
   begun(): void;
 }
 
@@ -69,7 +69,7 @@ export class Recoveries {
     const turned = [...voters.slice(action.nth % voters.length), ...voters.slice(0, action.nth % voters.length)];
     // As many stay as are too few to decide.
     const stay = Math.min(action.survivors, Math.floor(voters.length / 2));
-    // One that was just added may hold nothing yet.
+    // A member that was just added may hold nothing yet.
     const survivors = members(turned.slice(0, stay)).filter(({ disk }) => disk.model.meta() !== undefined);
     const lost = [...members(turned.slice(stay)), ...(action.withLearners ? members(learners) : [])];
     if (survivors.length === 0) return;
@@ -82,7 +82,7 @@ export class Recoveries {
     world.queue.schedule(action.waitMs, () => this.#goOn());
   }
 
-  /** Faults are over. Who is not lost for good comes back; where nobody went on alone, all do. */
+  /** Ends the faults. Controllers come back unless they are lost for good; without a recovery, all do. */
   end(): void {
     this.#running = undefined;
     for (const each of this.#world.controllers) if (!this.#forGood.has(each)) each.isGone = false;
@@ -94,7 +94,7 @@ export class Recoveries {
     if (running === undefined || world.violation !== undefined || !world.isFaulty) return;
     world.queue.schedule(pollMs, () => this.#goOn());
     const { attempt } = running;
-    // Its process has ended; the next one may be asked.
+    // The survivor's process has ended; the next one may be asked.
     if (attempt !== undefined && attempt.on.processNumber !== attempt.process) running.attempt = undefined;
     if (running.attempt !== undefined) return;
     running.attemptsLeft -= 1;
@@ -160,11 +160,11 @@ export class Recoveries {
     const settled = (error: unknown): void => {
       isSettled = true;
       if (running.attempt?.on === chosen) running.attempt = undefined;
-      // Who dies in the midst of it answers nothing.
+      // A survivor that dies meanwhile does not answer.
       if (error === null || error instanceof PowerLoss) return;
       const { code, message } = toQuorateError(error);
       this.#world.cover(`recovery: refused, ${code}`);
-      // Its removal may have been committed after it was chosen to survive.
+      // The survivor's removal may have been committed after it was chosen.
       if (code === 'removed' && chosen.disk.model.meta()?.configuration.removed.includes(chosen.id) === true) return;
       if (!(error instanceof QuorateError) || !refusals.has(code))
         this.#world.violate('recovery', `${chosen.id} cannot go on alone: ${message}`);
@@ -173,7 +173,7 @@ export class Recoveries {
     if (!isSettled) running.attempt = { on: chosen, process: chosen.processNumber };
   }
 
-  /** The new log has begun: what was lost comes back, or does not; and the cluster grows again. */
+  /** The new log has begun: the lost members may come back, and the cluster grows again. */
   #recovered(by: SimulatedController): void {
     const world = this.#world;
     const running = this.#running;
@@ -204,7 +204,7 @@ export class Recoveries {
   }
 }
 
-/** Its disk is well, and it is one of the log that counts. */
+/** Whether the controller has a sound disk, and belongs to the log that counts. */
 function isWhole({ standing, isLeftBehind }: SimulatedController): boolean {
   return standing !== 'refused' && !isLeftBehind;
 }

@@ -1,8 +1,8 @@
-/** Makes a failing schedule smaller while it still fails by the same check: less to read for whoever looks for the bug. */
+/** Makes a failing schedule smaller while the same check still fails, so that its trace is shorter to read. */
 import type { Plan } from './plan.js';
 import { simulate } from './simulation.js';
 
-/** What of a plan is left out. As JSON it is what `--reduce` takes. */
+/** The parts of a plan that are left out. `--reduce` takes this as JSON. */
 export interface Reduction {
   /** Places of the actions that are kept; absent: all. */
   readonly actions?: readonly number[];

@@ -1,7 +1,7 @@
 /**
  * Restores of the model while faults happen. A snapshot is taken, becomes older, is staged on a majority of the voters at
- * least, and a committed entry puts it in the place of the present model: on all members, or on none. What the workflow of
- * production does around that (checks, pausing writes, records) is reduced to what the state machine goes by.
+ * least, and a committed entry puts it in the place of the present model: on all members, or on none. The production
+ * workflow (checks, pausing writes, records) is reduced to the entries that the state machine needs.
  */
 import type { Operation } from '../../messaging/index.js';
 import { type Command, encodeCommand, isUnderWay, pauseStep, resumeStep, switchStep } from '../../node/model/index.js';
@@ -14,7 +14,7 @@ import type { World } from './world.js';
 
 type RestoreAction = Extract<Action, { type: 'restore' }>;
 
-/** What is to be restored, and what became of it: for the history that is judged at the end. */
+/** A restore and its outcome, for the history that is judged at the end. */
 export interface RestoreRecord {
   readonly timelineId: string;
   /** Which it was proposed on. */
@@ -28,7 +28,7 @@ interface Running {
   readonly operation: Operation;
   readonly file: SnapshotFile;
   readonly timeline: { readonly id: string; readonly epoch: number };
-  /** Of the leader that began it. */
+  /** The log of the leader that began the restore. */
   readonly log: Log;
   attemptsLeft: number;
   record: RestoreRecord | undefined;
@@ -49,7 +49,7 @@ export class Restores {
     world.onRestored = (timelineId) => this.#applied(timelineId);
   }
 
-  /** Its operation is not finished yet: writes may be paused. */
+  /** Whether a restore is unfinished, so that writes may be paused. */
   get isUnderWay(): boolean {
     return this.#running !== undefined;
   }
@@ -65,7 +65,7 @@ export class Restores {
     });
   }
 
-  /** Faults are over: what was begun is finished, one way or the other. */
+  /** The faults are over, so a restore that was begun now succeeds or fails. */
   end(): void {
     this.#isOver = true;
   }
@@ -89,7 +89,7 @@ export class Restores {
     if (votersOutgoing.length > 0 || pendingChangeIndex > applied) return;
     const deciding = holders.filter(({ id }) => voters.includes(id));
     if (2 * deciding.length <= voters.length) return;
-    // Somebody who stays must have it whole: a removed member's copy helps nobody.
+    // A remaining member must hold an intact file, because a removed member's copy is of no use.
     const rotten = action.rots && deciding.length > 2 ? holders[action.nth % holders.length] : undefined;
     for (const each of holders) {
       const copy = Uint8Array.from(bytes);
@@ -110,7 +110,7 @@ export class Restores {
     this.#goOn();
   }
 
-  /** The next step, by whoever leads now: what the leader's model says is where it stands. */
+  /** Takes the next step on the present leader, by the state in that leader's model. */
   #goOn(): void {
     const world = this.#world;
     const running = this.#running;

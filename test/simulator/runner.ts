@@ -28,7 +28,7 @@ export interface Summary {
   readonly operations: number;
   readonly virtualMs: number;
   readonly elapsedMs: number;
-  /** Of all cores together. */
+  /** CPU time of all cores together. */
   readonly cpuMs: number;
   readonly coverage: Coverage;
   readonly failures: readonly Failure[];
@@ -38,7 +38,7 @@ export interface Summary {
 const rangeSize = 50;
 /** A schedule takes milliseconds of processor time; one that takes so much does not come back. */
 const hangCpuMs = 60_000;
-/** One that waits for ever takes none. On a busy machine, a run at low priority may stand still for minutes. */
+/** A schedule that hangs uses no CPU time. The limit is high, because a run at low priority may wait for minutes. */
 const hangMs = 900_000;
 const lookEveryMs = 1_000;
 
@@ -55,7 +55,7 @@ function emptySum() {
   };
 }
 
-/** Of runs one after the other. */
+/** Adds up consecutive runs. */
 export function sumOf(summaries: readonly Summary[]): Summary {
   const sum = emptySum();
   for (const each of summaries) {

@@ -76,7 +76,7 @@ async function converge(world: World, faults: Faults): Promise<boolean> {
       probe?.request('final', { type: 'get' }, () => undefined);
       reason = 'the last requests';
     }
-    // With the smallest windows, hundreds of entries take their time: whoever gets on is given it.
+    // With the smallest windows, hundreds of entries take long, so the wait goes on while members make progress.
     const applied = world.controllers.reduce((sum, each) => sum + (each.member?.appliedIndex ?? 0), 0);
     if (applied > appliedBefore || world.isOperating) deadline = Math.min(endsAt, world.queue.now + timeoutMs);
     appliedBefore = Math.max(applied, appliedBefore);
@@ -91,7 +91,7 @@ async function converge(world: World, faults: Faults): Promise<boolean> {
   return world.violation === undefined;
 }
 
-/** What is not yet as it should be; undefined when all is. */
+/** The reason why the world has not settled; undefined if it has. */
 function unfinished(world: World, faults: Faults): string | undefined {
   const leader = world.leader();
   const member = leader?.life?.member;
@@ -156,7 +156,7 @@ function isHopeless({ controllers, byId }: World): boolean {
   return controllers.some(isSpoilt) && !controllers.some(mayLead);
 }
 
-/** Each log by itself: what its members answered, and what they came to. */
+/** Judges each log by its members' answers and final models. */
 function judge(world: World, agree: boolean, restores: readonly RestoreRecord[]): readonly EntityOperation[] {
   if (agree) {
     checkModels(world);
@@ -194,8 +194,8 @@ function statesAt({ states, at, by }: Recovery): EntityOperation[] {
 }
 
 /**
- * And that is what came of the old log, without what was lost: of its writes those that the survivor knew of. Who read from
- * the old log may have seen what was lost, and is not asked.
+ * The new log must begin with the old log's writes that the survivor held. Reads of the old log are left out, because they
+ * may have seen lost writes.
  */
 function checkBridge(
   world: World,

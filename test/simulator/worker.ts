@@ -10,7 +10,7 @@ export interface Range {
   readonly from: number;
   readonly until: number;
   readonly profile: World | undefined;
-  /** It ends with so many. */
+  /** The worker ends after this many failures. */
   readonly failuresMax: number;
 }
 

@@ -22,7 +22,7 @@ const eventsMax = 300_000;
 /** Operations of clients that are begun after the last fault. */
 const lastOperations = 6;
 
-/** A promise was made or settled: what waits for it goes on before the next event, as it would in a real process. */
+/** A promise was made or settled. Its callbacks run before the next event, as in a real process. */
 let promiseTouched = false;
 const touch = (): void => {
   promiseTouched = true;
@@ -46,13 +46,13 @@ export class World {
   readonly coverage: Coverage = {};
   readonly random: Random;
   readonly network: Network;
-  /** Of the cluster, the first first; recovery begins another one. */
+  /** The cluster's logs, oldest first; a recovery begins another one. */
   readonly logs: Log[] = [];
   readonly snapshots = new SnapshotRegistry();
   readonly controllers: SimulatedController[] = [];
   readonly byId = new Map<NodeId, SimulatedController>();
   readonly clients: Client[] = [];
-  /** Of all controllers; one that is added later is in it, too. */
+  /** The priorities of all controllers, including those added later. */
   readonly priorities = new Map<NodeId, number>();
   readonly trace: ((line: () => string) => void) | undefined;
   /** Faults may still happen. */
@@ -208,7 +208,7 @@ export class World {
     this.#operationsLeft = Math.min(this.#operationsLeft, lastOperations);
   }
 
-  /** Of all that clients write. */
+  /** All keys that clients write. */
   get keys(): readonly string[] {
     return [...Array.from({ length: this.plan.keys }, (_, at) => `k${at + 1}`), 'final'];
   }
@@ -217,7 +217,7 @@ export class World {
     for (const each of this.clients) yield* each.requestIds();
   }
 
-  /** Of each that begins by recovery. */
+  /** An id for a timeline that a recovery begins. */
   newTimelineId(): string {
     this.#timelines += 1;
     return `recovered-${this.#timelines}`;
@@ -228,7 +228,7 @@ export class World {
     return this.#value;
   }
 
-  /** What a member was asked for it answers once, in the life in which it was asked. */
+  /** A member must answer each request once, in the life in which it was asked. */
   promise(controller: SimulatedController, ask: (kept: () => void) => void): void {
     const open: OpenPromise = { controller, life: controller.life?.number ?? 0, since: this.queue.now };
     let isKept = false;
@@ -240,7 +240,7 @@ export class World {
     });
   }
 
-  /** What was asked of a member that still lives, before `since`, and was not answered. */
+  /** Finds a living member that has not answered a request from before `since`. */
   unanswered(since: number): SimulatedController | undefined {
     for (const open of this.#open)
       if (open.since < since && open.controller.life?.number === open.life) return open.controller;

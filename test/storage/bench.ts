@@ -51,7 +51,7 @@ function benchLog(directory: string): void {
   }
 }
 
-/** The same write, asked of a thread and answered by it: what a writer thread would add to each turn. */
+/** The same write through a worker thread, to show the cost that a writer thread would add to each turn. */
 async function benchThread(directory: string): Promise<void> {
   const store = new SqliteRaftStore(join(directory, 'main.db'));
   const direct = measure(3_000, () => append(store, 16)).latencies;

@@ -1,4 +1,4 @@
-/** Opening: what is missing is made, what was lost is refused, what is newer stays untouched, and one process has it. */
+/** Opening a directory creates missing parts, refuses lost ones, leaves a newer format untouched, and locks it. */
 import { createHash } from 'node:crypto';
 import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -94,7 +94,7 @@ for (const [file, table] of tables) {
     change(directory, file, `DROP TABLE ${table}`);
     const facts = inspectDirectory(directory);
     t.not([...facts.raft.damage, ...facts.model.damage].length, 0);
-    // What an orderly close of SQLite leaves changes no content: compare what is in the tables that are left.
+    // An orderly close changes SQLite's files but not their content, so compare the remaining tables.
     t.throws(() => open(directory), { code: 'damaged' });
     const database = new Database(join(directory, file), { readonly: true });
     t.is(database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(table), undefined);
@@ -189,7 +189,7 @@ test('looking at a directory changes nothing in it, whatever its last process le
   const storage = open(directory);
   write(storage, 30);
   storage.model.commit();
-  // What a process that was killed leaves: the databases with their write-ahead logs.
+  // A killed process leaves the databases with their write-ahead logs.
   const left = temporaryDirectory('left');
   cpSync(directory, left, { recursive: true, filter: (path) => !path.endsWith('-shm') });
   storage.close();

@@ -51,7 +51,7 @@ for (const name of readdirSync(fixtures).filter((each) => each.startsWith('schem
     t.deepEqual(storage.raft.damagedEntries(), []);
     t.is(storage.model.countsByKind()['service'], 10);
     t.is(storage.model.changesAfter(1, 100).length, 10);
-    // It was written before there was recovery: its log began with its only timeline.
+    // The fixture predates recovery, so its log began with its only timeline.
     t.deepEqual(storage.model.meta()?.logTimeline, timeline);
     t.deepEqual(storage.model.meta()?.position, { timeline, indexType: 'raft', index: 11 });
     storage.close();

@@ -15,7 +15,7 @@ const open = () => openStorage({ clusterName: 'c', nodeId: 'n1', softwareVersion
 const storage = open();
 await begin(storage);
 
-/** Writes until it is refused; what it was refused with. */
+/** Writes until a write is refused, and returns the refusal. */
 function fill(write: (count: number) => void): { readonly written: number; readonly code: string } {
   for (let written = 0; ; written++) {
     try {

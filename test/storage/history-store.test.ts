@@ -1,4 +1,4 @@
-/** The file with the history of events: what it gives, what it lets go, and that nothing depends on it. */
+/** The file with the history of events: queries, pruning, and that nothing depends on it. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

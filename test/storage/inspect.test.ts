@@ -1,4 +1,4 @@
-/** What a snapshot file says of itself, without a cluster, and how each kind of harm to it is noticed. */
+/** Inspecting a snapshot file without a cluster, and noticing each kind of damage to it. */
 import { createHash } from 'node:crypto';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

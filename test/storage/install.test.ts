@@ -18,7 +18,7 @@ interface Prepared {
   readonly directory: string;
   readonly staged: string;
   readonly model: string;
-  /** Of the model before and after. */
+  /** Hashes of the model before and after. */
   readonly oldHash: string;
   readonly newHash: string;
 }
@@ -34,7 +34,7 @@ async function prepare(): Promise<Prepared> {
   write(follower, 5);
   await transfer(leader, await leader.createSnapshot(), follower);
   follower.model.commit();
-  // What a process that is killed leaves: with the write-ahead logs, which an orderly end would fold in.
+  // A killed process leaves its write-ahead logs, which an orderly end would fold in.
   const directory = temporaryDirectory('follower');
   cpSync(living, directory, { recursive: true, filter: (path) => !path.endsWith('-shm') });
   const prepared = {

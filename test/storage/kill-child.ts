@@ -9,14 +9,14 @@ import { begin, identity, transfer, write } from './storage-contract.js';
 const [leaderDirectory = '', followerDirectory = ''] = process.argv.slice(2);
 const about = { clusterName: 'c', softwareVersion: 'test', now: Date.now };
 
-/** Straight to the file: what was said is said, however this process ends. */
+/** Writes without a buffer, so that the line survives a kill. */
 const say = (line: string) => void writeSync(1, `${line}\n`);
 
 const leader = openStorage({ ...about, directory: leaderDirectory, nodeId: 'n1' });
 const follower = openStorage({ ...about, directory: followerDirectory, nodeId: 'n2' });
 if (leader.model.meta() === undefined) await begin(leader);
 
-/** What the log holds and the model does not: after a kill, as a member does. */
+/** Applies the entries that the model lacks, as a member does after a kill. */
 function catchUp(storage: Storage): void {
   const meta = storage.model.meta();
   const last = storage.raft.lastIndex();

@@ -1,5 +1,5 @@
 /**
- * Real processes, killed at any moment: what they were promised is on disk, and what they leave can always be opened.
+ * Real processes, killed at any moment: their acknowledged writes are on disk, and their directories can always be opened.
  * `QUORATE_KILL_ROUNDS` makes it longer, `QUORATE_KILL_SEED` repeats the moments as far as a scheduler lets them repeat.
  */
 import { fileURLToPath } from 'node:url';

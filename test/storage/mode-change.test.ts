@@ -1,4 +1,4 @@
-/** The same model, counted in another way: what stays, what goes, what never goes back, and what is refused. */
+/** A change of mode: the data that stays and goes, the numbers that never go back, and the refusals. */
 import test from 'ava';
 import { modelHash } from '../../node/model/index.js';
 import { initialConfiguration } from '../../node/raft/index.js';

@@ -1,4 +1,4 @@
-/** What every store of the model promises, whatever it lies on: run against SQLite and against memory. */
+/** The contract of every store of the model, run against SQLite and against memory. */
 import type { TestFn } from 'ava';
 import type { Entity, Member } from '../../messaging/index.js';
 import { modelHash } from '../../node/model/hash.js';
@@ -6,7 +6,7 @@ import type { ChangeRow, ModelMeta, ModelStore, RefusalRow } from '../../node/mo
 
 export interface ModelStoreSetting {
   readonly store: () => ModelStore;
-  /** What another process would find. Undefined where a store does not outlive its process. */
+  /** Opens the store as another process would. Undefined if a store does not outlive its process. */
   readonly reopen: (() => ModelStore) | undefined;
 }
 

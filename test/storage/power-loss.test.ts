@@ -1,6 +1,6 @@
 /**
- * A loss of power, on real files: of what was written since the last sync, the write-ahead log holds any part. It is cut at
- * and inside every frame, and spoilt in the middle; what was synced must be there, and nothing of a transaction in part.
+ * A loss of power on real files, after which the write-ahead log holds any part of the unsynced data. The log is cut at and
+ * inside every frame, and spoilt in the middle. Synced data must survive, and no transaction may survive in part.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What every store of the log promises, whatever it lies on: run against SQLite and against memory. */
+/** The contract of every store of the log, run against SQLite and against memory. */
 import type { TestFn } from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { InvariantViolation } from '../../node/raft/invariant.js';

@@ -57,7 +57,7 @@ export async function survivor(directory: string): Promise<DirectoryStorage> {
   return storage;
 }
 
-/** What the process that made them leaves when it is killed. */
+/** Keeps the files as a killed process would leave them. */
 export function leave(storage: DirectoryStorage): void {
   storage.model.commit();
   storage.close();

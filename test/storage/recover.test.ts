@@ -1,4 +1,4 @@
-/** Going on alone with what one directory holds: what becomes of it, and that a crash leaves the old state or the new one. */
+/** Recovery from one directory: its result, and that a crash leaves either the old state or the new one. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

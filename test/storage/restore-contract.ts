@@ -1,4 +1,4 @@
-/** What a restore promises, whatever it lies on: run against files and against memory. */
+/** The contract of a restore, run against files and against memory. */
 import type { TestFn } from 'ava';
 import { modelHash } from '../../node/model/hash.js';
 import type { ModelMeta } from '../../node/model/store.js';
@@ -10,7 +10,7 @@ import { begin, type StorageSetting, transfer, views, write } from './storage-co
 
 export const restoredTimeline = { id: 'timeline-2', epoch: 2 };
 
-/** Of a model that is restored by the entry after the present position. */
+/** The meta of a model that is restored by the next entry. */
 export function metaAfter(storage: Storage): ModelMeta {
   const meta = storage.model.meta();
   if (meta === undefined) throw new Error('the model is blank');
@@ -162,7 +162,7 @@ export function restoreContract(test: TestFn, name: string, makeSetting: (label:
     const setting = makeSetting('follower');
     await begin(setting.storage());
     write(setting.storage(), 5);
-    // Its log holds what the leader's does, and a little more.
+    // The member's log holds the leader's entries, and a few more.
     setting.storage().raft.persist({ entries: entriesFrom(7, 45, 1) });
     setting.storage().raft.persist({ hardState: { ...setting.storage().raft.hardState(), commit: 43 } });
     const staged = await transfer(leader, await leader.createSnapshot(), setting.storage());

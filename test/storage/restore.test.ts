@@ -41,7 +41,7 @@ async function prepare(): Promise<Prepared> {
   commitEntry(storage);
   storage.model.commit();
   const meta = metaAfter(storage);
-  // What a process that is killed leaves: with the write-ahead logs, which an orderly end would fold in.
+  // A killed process leaves its write-ahead logs, which an orderly end would fold in.
   const directory = temporaryDirectory('member');
   cpSync(living, directory, { recursive: true, filter: (path) => !path.endsWith('-shm') });
   const oldHash = modelHash(storage.model);

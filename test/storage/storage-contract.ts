@@ -1,4 +1,4 @@
-/** What a data directory promises as a whole, whatever it lies on: run against files and against memory. */
+/** The contract of a whole data directory, run against files and against memory. */
 
 import { createHash } from 'node:crypto';
 import type { ExecutionContext, TestFn } from 'ava';

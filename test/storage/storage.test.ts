@@ -12,7 +12,7 @@ const onFiles = (label: string) => {
   return {
     storage: () => storage,
     crash: () => {
-      // Within one process a crash is a close: what a real one leaves is tested with real processes in kill.test.ts.
+      // A close stands in for a crash here; kill.test.ts tests real crashes.
       storage.close();
       storage = openStorage({ ...about, directory });
       return storage;

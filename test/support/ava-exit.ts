@@ -17,7 +17,7 @@ registerCompletionHandler(() => {
   process.exit();
 });
 
-/** Of this process and of those that it started and that have ended. See proc(5): the fields are hundredths of a second. */
+/** CPU time of this process and its ended children. See proc(5): the fields are hundredths of a second. */
 function processorSeconds(): number {
   const afterName = readFileSync('/proc/self/stat', 'utf8')
     .replace(/^.*\) /s, '')

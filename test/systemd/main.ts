@@ -1,6 +1,6 @@
 /**
- * `npm run systemd`: the units of deploy/systemd under a real systemd, which runs as the first process of namespaces of its own
- * over a throw-away copy of this machine's files. What is looked at stands in try.sh.
+ * `npm run systemd`: the units of deploy/systemd under a real systemd, which runs as the first process of namespaces of its
+ * own over a throw-away copy of this machine's files. try.sh holds the checks.
  */
 import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import path from 'node:path';

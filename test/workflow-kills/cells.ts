@@ -1,14 +1,14 @@
 /**
- * What is killed when: every step and every verification of every workflow, with each victim. Made from the workflows' own
- * data, so that a new step is killed at by itself, and a new workflow does not compile without a scenario.
+ * The kill points: every step and every verification of every workflow, with each victim. Made from the workflows' own data,
+ * so that a new step is killed at by itself, and a new workflow does not compile without a scenario.
  */
 import type { WorkflowName } from '../../messaging/index.js';
 import { recoverSteps } from '../../node/storage/index.js';
 import { workflows } from '../../node/workflows/index.js';
 
 /**
- * `leader`: whoever runs the operation then. `target`: the controller that it is about, or the candidate; it is started again
- * soon after, or, `for good`, only when the operation has ended. `terminal`: the process of the command line.
+ * `leader`: the controller that runs the operation. `target`: the controller that it is about, or the candidate; it is
+ * started again soon after, or, `for good`, only when the operation has ended. `terminal`: the process of the command line.
  */
 export type Victim = 'leader' | 'target' | 'target for good' | 'terminal';
 
@@ -54,7 +54,7 @@ export function cellsOf(workflow: Cell['workflow']): readonly Cell[] {
 /** One of each workflow, and another one each time that `rotation` grows by one. */
 export function selection(rotation: number): readonly Cell[] {
   const chosen = cellNames.flatMap((name) => {
-    // What waits half a minute for somebody who never comes is for the long run.
+    // Cells that wait half a minute for a lost controller are left to the long run.
     const cells = cellsOf(name).filter(({ victim }) => victim !== 'target for good');
     return cells.slice(rotation % cells.length).slice(0, 1);
   });

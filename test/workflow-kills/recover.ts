@@ -15,7 +15,7 @@ const written = 20;
 export class RecoverWorld {
   private constructor(
     private readonly cluster: TestCluster,
-    /** Of the survivor, as the others left it. */
+    /** The survivor's directory at the loss of the others. */
     private readonly directory: string,
     private readonly acknowledged: readonly string[],
   ) {}
@@ -47,12 +47,12 @@ export class RecoverWorld {
       } else {
         const { signal } = await child.waitForExit(patienceMs);
         if (signal !== 'SIGKILL') problems.push(`the survivor ended with ${signal}`);
-        // It would wait for its answer for half a minute more.
+        // The command would wait another half minute for its answer.
         await terminal.kill();
         again = await this.#survivor(directory, undefined);
       }
       outcome = await this.#outcome();
-      // As it was, it is asked for again; recovered, there is nothing to do.
+      // Ask again, unless the recovery was done before the kill.
       if (outcome !== 'done') {
         const { code, stderr } = await runQuorate(this.#recover, { env: this.#env, timeoutMs: patienceMs });
         if (code !== 0) problems.push(`asked for again, it was refused: ${stderr}`);

@@ -28,7 +28,7 @@ ${steps.map((at) => `| \`${at}\` | ${victims.map((victim) => wordOf(at, victim))
 ${leftOut[workflow] === undefined ? '' : `\n${leftOut[workflow]}\n`}`;
 }
 
-/** Of each cell the last one that was played. */
+/** The latest result of each cell. */
 export function latestOf(rows: readonly Row[]): readonly Row[] {
   return [...new Map(rows.map((row) => [nameOf(row.cell), row])).values()];
 }

@@ -21,7 +21,7 @@ export interface Row {
   readonly problems: readonly string[];
 }
 
-/** Of a cell whose cluster could not be made ready for it, nothing was seen. */
+/** False for a cell whose cluster could not be prepared. */
 export const isPlayed = ({ outcome }: Row): boolean => outcome !== notPlayedOutcome;
 export const notPlayedOutcome = 'not played';
 
@@ -121,7 +121,7 @@ class Terminal {
     return tailOf(this.#process?.logs() ?? '');
   }
 
-  /** It lived through it, and says what the record says. */
+  /** Checks that the command survived, and that its output agrees with the record. */
   async agreesWith(ended: OperationView): Promise<readonly string[]> {
     const { code } = (await this.#process?.waitForExit(patienceMs)) ?? { code: null };
     const expected = ended.state === 'done' ? 0 : 1;

@@ -37,7 +37,7 @@ export async function runCells({ cells, budgetMs = Number.POSITIVE_INFINITY, onR
       worlds.set(kind, world);
       const row = await playRound(world, { ...cell, workflow }).catch((error: unknown) => notPlayed(cell, error));
       onRow(row);
-      // What is half may spoil the next: that one begins on a cluster of its own.
+      // A half-finished operation may spoil the next cell, which then gets a new cluster.
       if (row.problems.length === 0) continue;
       worlds.delete(kind);
       await world.end();
@@ -47,7 +47,7 @@ export async function runCells({ cells, budgetMs = Number.POSITIVE_INFINITY, onR
   }
 }
 
-/** What had to be so before did not become so. */
+/** The row for a cell whose preparation failed. */
 function notPlayed(cell: Cell, error: unknown): Row {
   return { cell, outcome: notPlayedOutcome, tookMs: 0, longestGapMs: 0, problems: [String(error)] };
 }

@@ -15,7 +15,7 @@ export interface Prepared {
   /** After `quorate`; confirmation and the rest come after them. */
   readonly args: readonly string[];
   readonly target: string;
-  /** What whoever runs the machines does meanwhile. */
+  /** The operator's work on the machines during the operation. */
   readonly assist?: (operation: OperationView) => Promise<void>;
   /** One sentence for each thing that is half. */
   readonly problems: (ended: OperationView) => Promise<readonly string[]>;

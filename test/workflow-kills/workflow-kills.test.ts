@@ -1,6 +1,6 @@
 /**
- * Some of the kills at each step of each workflow, others each day; all of them: `npm run kill:workflows`. What is killed at is
- * made from the workflows' own data: a new step is among them by itself.
+ * A daily changing sample of the kills at each step of each workflow; `npm run kill:workflows` runs all. The kill points
+ * come from the workflows' definitions, so a new step is included by itself.
  */
 import test from 'ava';
 import { workflows } from '../../node/workflows/index.js';

@@ -4,7 +4,7 @@ import { type ApiParams, type ApiResult, type OperationView, QuorateError } from
 import { type ClusterOptions, startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 
-/** Of anything that is waited for: a machine that does much else is slow, and not wrong. */
+/** Time limit for every wait. It is long, because a busy machine is slow and not faulty. */
 export const patienceMs = 120_000;
 const betweenWritesMs = 20;
 const pageSize = 1_000;
@@ -85,7 +85,7 @@ export class World {
     return id;
   }
 
-  /** Of the workflow, to its end, as often as it takes: what was killed just now may not be heard by all yet. */
+  /** Runs a workflow to its end, with retries, because a restarted controller may not be heard by all yet. */
   async run(parameters: ApiParams<'operation.start'>): Promise<OperationView> {
     return eventually(() => this.cluster.run(parameters, patienceMs), {
       what: `${parameters.workflow} to be done`,
@@ -108,7 +108,7 @@ export class World {
     }
   }
 
-  /** So many voters, all of them there, and no learners. */
+  /** Brings the cluster to this many running voters, without learners. */
   async voters(count: number): Promise<readonly string[]> {
     for (;;) {
       await this.endOthers();

@@ -18,7 +18,7 @@ interface Come {
   readonly heardAll?: boolean;
 }
 
-/** What is left of the workflow when the model is counted anew: to see the routers arrive. `seen` says how they are after so long. */
+/** Runs the last part of the workflow, which waits for the routers. `seen` gives their state after a given time. */
 async function arrivalOf(workflow: 'migrate' | 'rollback', seen: (elapsedMs: number) => Come) {
   const world = new World();
   const { verifications } = workflows[workflow];

@@ -1,4 +1,4 @@
-/** What an operator does to an operation that was started: cancelling it at each step, and letting one that failed go on. */
+/** Cancelling an operation at each step, and resuming one that failed. */
 import test, { type ExecutionContext } from 'ava';
 import { type Operation, QuorateError, type WorkflowParameters } from '../../messaging/index.js';
 import { byCodeUnit } from '../../node/model/index.js';
@@ -94,7 +94,7 @@ test('a cancellation that is accepted is carried out by the next leader', async 
   await world.at('catch-up');
   const accepted = await cancel(world);
   t.is(accepted.state, 'running');
-  // It dies before it has done anything about it.
+  // The leader dies before it acts on the request.
   world.kill = { atAction: world.actionsTaken.length + 1, how: 'dies', when: 'before', inFlight: 'lost' };
   const ended = await ending;
   t.true(world.struck);
@@ -125,7 +125,7 @@ test('who cancels what is not there, or what this leader does not know, is told 
     ...operation,
     parameters: { workflow: 'upgrade', node: 'c', from: null },
   }));
-  // Known again it goes on by itself; who asks for that as well changes nothing.
+  // The operation goes on by itself once it is known again, so a resume changes nothing.
   t.is((await resume(world)).state, 'running');
   t.is((await ending).state, 'done');
 });
@@ -192,7 +192,7 @@ test('resume: where taking back failed, that goes on', async (t) => {
   await world.clock.until(() => world.actionsTaken.includes('a change remove x'), 'it is to be removed again');
   world.committing = false;
   await world.clock.pass(40_000);
-  // What was proposed is lost with the leader; the record is not.
+  // The proposals are lost with the leader, but the record stays.
   world.loseProposals();
   world.committing = true;
   const failed = await ending;

@@ -1,4 +1,4 @@
-/** What makes each check pass, warn and fail: facts, as data, which the tests go through. */
+/** The facts that make each check pass, warn and fail. */
 import type {
   Finding,
   IndexType,
@@ -85,7 +85,7 @@ const heard = (id: string, given: { clusterId?: string; twice?: boolean; ageMs?:
   };
 };
 
-/** What the controller concerned says of itself before it counts in another way. */
+/** The controller's report on itself before a change of mode. */
 const mode = (given: Partial<NonNullable<Facts['mode']>>): Change => ({
   mode: {
     standalone: true,
@@ -129,7 +129,7 @@ const learnerX: Change = { configuration: { ...initialConfiguration(['a', 'b', '
 const removedX: Change = { configuration: { ...initialConfiguration(['a', 'b', 'c']), removed: ['x'] } };
 const cAway: Change = { progress: [progress('b'), away('c')] };
 const bAway: Change = { progress: [away('b'), progress('c')] };
-/** It is heard all the same. */
+/** The full member is still heard. */
 const cFull: Change = { progress: [progress('b'), progress('c', { full: true })] };
 const bothAway: Change = { progress: [away('b'), away('c')] };
 
@@ -506,7 +506,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
 };
 
-/** Of a migration and the way back. */
+/** Cases for a migration and its rollback. */
 const modeCases: typeof cases = {
   'is-standalone': [
     ['ok', migrate, mode({ standalone: true }), /a is standalone/],
@@ -584,7 +584,7 @@ export const checks = new Map(
   Object.values(workflows).flatMap((workflow) => workflow.checks.map((check) => [check.name, check] as const)),
 );
 
-/** What lets every check of the workflow pass. */
+/** Facts with which every check of the workflow passes. */
 function whole(parameters: WorkflowParameters): Facts {
   const facts = healthy(parameters);
   const gated = (gate: string) => ({ gates: [{ gate, version: 1, index: 1, at: 0 }] });
@@ -608,7 +608,7 @@ function whole(parameters: WorkflowParameters): Facts {
 
 /** Where one of these does not pass, these others cannot either. */
 export const together: Readonly<Record<string, readonly string[]>> = {
-  // Of a candidate that does not answer nothing is known.
+  // Nothing is known of a candidate that does not answer.
   'candidate-reachable': [
     'candidate-blank',
     'candidate-clock',

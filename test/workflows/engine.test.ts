@@ -70,7 +70,7 @@ test('join: a learner that does not catch up is removed again, and the record sa
   ]);
 });
 
-/** What a restart leaves of a candidate that has stored nothing yet. */
+/** Restarts a candidate that has stored nothing yet. */
 function forget(world: World): void {
   const candidate = world.controller('x');
   candidate.state = 'blank';
@@ -93,7 +93,7 @@ test('join: a candidate that had acknowledged entries and is blank again is not 
   const ending = world.run(joinVoter);
   await world.clock.until(() => world.configuration.learners.includes('x'), 'x is a learner');
   forget(world);
-  // What it acknowledged before, the leader remembers.
+  // The leader remembers the learner's earlier acknowledgement.
   world.acknowledged = 1;
   const ended = await ending;
   t.is(ended.state, 'failed');

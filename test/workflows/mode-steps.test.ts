@@ -104,7 +104,7 @@ for (const [workflow, what, prepare, said] of [
         begun.mode = prepare ?? begun.mode;
       },
       undefined,
-      // For one that serves alone, each other member that is heard is somebody else.
+      // To a standalone controller, every other member that it hears is foreign.
       workflow === 'migrate' && prepare !== null ? ['a'] : undefined,
     );
     t.is(world.modeChanges, 0);

@@ -74,21 +74,21 @@ export interface Controller {
   prepared: boolean;
   /** Holds the file that is to be restored. */
   staged: boolean;
-  /** It has begun to fetch it then. */
+  /** When the controller began to fetch the file. */
   fetchingSince: number | null;
   incarnation: number;
   version: string;
 }
 
 export interface Kill {
-  /** It happens at the leader's action with this number, from 1. */
+  /** The number of the leader's action at which the kill happens, from 1. */
   readonly atAction: number;
-  /** It dies; or it lives and another leads; or it lives and leads again. */
+  /** The leader dies; or it lives and another leads; or it lives and leads again. */
   readonly how: 'dies' | 'is-deposed' | 'comes-back';
   readonly when: 'before' | 'after';
   /** Whether what it has proposed at that moment is in the log of the next leader. */
   readonly inFlight: 'kept' | 'lost';
-  /** It comes back so much later; absent: never. */
+  /** The time until the controller comes back; absent: never. */
   readonly backAfterMs?: number;
 }
 
@@ -97,7 +97,7 @@ export class World {
   readonly store: ModelStore;
   readonly controllers = new Map<string, Controller>();
   readonly errors: unknown[] = [];
-  /** Who tells the operator now that it leads and does not know an operation, and which. */
+  /** The leaders that report an unknown operation, with that operation. */
   readonly unknownToldBy = new Map<string, string>();
   /** Every action of every leader, in order. */
   readonly actionsTaken: string[] = [];
@@ -109,9 +109,9 @@ export class World {
   committing = true;
   /** Whether a removed member that is there learns of it. */
   removedLearn = true;
-  /** What the leader remembers of a learner that has forgotten everything. */
+  /** The index that the leader remembers for a learner that has forgotten everything. */
   acknowledged = 0;
-  /** What the leader is told of a learner's log instead, relative to its own. */
+  /** Overrides the learner's match index, relative to the leader's log. */
   matchOverride: (() => number) | undefined;
   private lastIndex = 1;
   /** Proposed and not committed, oldest first. */
@@ -122,14 +122,14 @@ export class World {
   /** Changes of membership that were committed. */
   changesCommitted = 0;
   restoresApplied = 0;
-  /** What is seen of routers, where there are any. */
+  /** The state of the routers, if there are any. */
   routers: (() => RoutersArrived) | undefined;
   /** Whether all changes have been published. */
   published = true;
   indexType: IndexType = 'raft';
   /** Times that the model was counted in another way; its files are not here. */
   modeChanges = 0;
-  /** What is there before that, where somebody asks. */
+  /** The facts before a change of mode. */
   mode: Pick<Facts, 'mode' | 'routers'> = { routers: [] };
   /** Backups that were written, as `name on controller`. */
   readonly backups: string[] = [];
@@ -158,7 +158,7 @@ export class World {
     return found;
   }
 
-  /** Whoever runs the machine stops the controller after a while, and starts this version a while later. */
+  /** The operator stops the controller after a while, and starts this version a while later. */
   installLater(id: string, version: string): void {
     const controller = this.controller(id);
     this.clock.at(this.clock.now() + 1_000, () => {
@@ -177,7 +177,7 @@ export class World {
     if (this.leader === id) controller.engine.resume();
   }
 
-  /** An operation that somebody else began; the leader finds it. */
+  /** Records an operation that an earlier leader began. */
   begin(operation: Operation): void {
     this.lastIndex += 1;
     const data = encodeCommand({ type: 'operation.put', revision: 0, operation });
@@ -185,7 +185,7 @@ export class World {
     if (this.leader !== null) this.controller(this.leader).engine.resume();
   }
 
-  /** It was joined as a learner before. */
+  /** Adds a controller that was joined as a learner before. */
   addLearner(id: string): void {
     this.lastIndex += 1;
     this.controller(id).prepared = true;
@@ -204,7 +204,7 @@ export class World {
     return this.operation(id);
   }
 
-  /** Asks whoever leads, again and again where leaders die, as a client does. */
+  /** Asks the leader, and retries when leaders die, as a client does. */
   async ask<Result>(request: (engine: OperationEngine) => Promise<Result>): Promise<Result> {
     const asked: { result: PromiseSettledResult<Result> | undefined } = { result: undefined };
     const attempt = async (): Promise<void> => {
@@ -273,7 +273,7 @@ export class World {
     await this.clock.until(() => writing.done, 'the record is written');
   }
 
-  /** The leader stops leading; somebody leads after an election. */
+  /** Ends the leader's term; an election follows. */
   private strike(kill: Kill): void {
     const struck = this.leader;
     if (struck === null) return;
@@ -321,9 +321,9 @@ export class World {
     this.leader = null;
     const pending = this.inFlight;
     this.inFlight = [];
-    // Whoever proposed does not learn what became of it.
+    // The proposers do not learn the outcomes.
     for (const each of pending) each.settle(new QuorateError('leadership-lost'));
-    // What is kept lies in the log of the next leader, which commits it together with the first entry of its own term.
+    // Kept proposals are in the next leader's log, and are committed with the first entry of its term.
     this.inherited = inFlight === 'kept' ? pending.map(({ entry }) => entry) : [];
     this.lastIndex = this.position() + this.inherited.length;
     if (old !== null) void this.controller(old).engine.letGo();
@@ -370,7 +370,7 @@ export class World {
     });
   }
 
-  /** What is in flight never reaches anybody. */
+  /** Drops the proposals in flight. */
   loseProposals(): void {
     const lost = this.inFlight.splice(0);
     this.lastIndex -= lost.length;
@@ -392,7 +392,7 @@ export class World {
     return outcome;
   }
 
-  /** As the core does by itself, whoever leads. */
+  /** Leaves a joint configuration, as the core of any leader does. */
   private leaveJointSoon(): void {
     if (this.configuration.votersOutgoing.length === 0) return;
     this.clock.at(this.clock.now() + commitMs, () => {
@@ -403,7 +403,7 @@ export class World {
     });
   }
 
-  /** What a member does where the entry is a restore that may happen. */
+  /** Applies a valid restore entry, as a member does. */
   private applyRestore(entry: Entry): readonly Outcome[] | undefined {
     const command = restoreIn(entry);
     const meta = this.store.meta();

@@ -1,6 +1,6 @@
 /**
- * What must hold at every moment, whatever the world does (figure 3.2 of the dissertation): it is told what every member
- * does and throws at the first contradiction.
+ * Checks Raft's safety properties (figure 3.2 of the dissertation). It sees every member's actions, and throws at the first
+ * violation.
  */
 import type { Entry, Index, Message, NodeId, Ready, SnapshotMeta, Term } from '../../../node/raft/index.js';
 import { text } from './machine.js';
@@ -44,7 +44,7 @@ export class Checker {
     }
   }
 
-  /** What is sent is said: a vote that a crash took back before it was sent was never given. */
+  /** Only sent messages count: a vote that a crash took back before it was sent was never given. */
   sent(message: Message): void {
     if (message.type === 'voteReply' && message.granted) this.#oneVoteATerm(message.from, message.term, message.to);
     if (message.type === 'vote') this.#oneVoteATerm(message.from, message.term, message.from);
@@ -72,12 +72,12 @@ export class Checker {
     }
   }
 
-  /** This member does not know any more how it voted; what may follow from that is checked where somebody is elected. */
+  /** This member has forgotten its votes; the consequences are checked at each election. */
   forgotten(id: NodeId): void {
     for (const key of this.#votes.keys()) if (key.startsWith(`${id} `)) this.#votes.delete(key);
   }
 
-  /** What was not durable is not in the log any more. */
+  /** A restart drops the entries that were not durable. */
   restarted(member: Member): void {
     this.#mirrors.set(member.id, mirrorOf(member));
     this.#terms.set(member.id, member.disk.hard.term);
@@ -147,7 +147,7 @@ export class Checker {
     this.leaders.set(term, id);
   }
 
-  /** Whatever was committed in an earlier term is in the log of every later leader. */
+  /** Every entry committed in an earlier term is in the log of every later leader. */
   #leaderCompleteness(member: Member, term: Term): void {
     const mirror = this.#mirrors.get(member.id);
     for (let index = this.lastCommitted; index > 0; index--) {

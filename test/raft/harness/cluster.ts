@@ -34,7 +34,7 @@ export class Cluster {
   readonly #limits: Partial<RaftLimits>;
   readonly #cut = new Set<NodeId>();
   #filter: (message: Message) => boolean = () => true;
-  /** Whoever is offered a snapshot gets one while the cluster settles. */
+  /** Whether offered snapshots are delivered while the cluster settles. */
   deliversSnapshots = true;
 
   constructor(
@@ -96,7 +96,7 @@ export class Cluster {
     return best?.id;
   }
 
-  /** What this member has applied, in order. */
+  /** The values that this member has applied, in order. */
   values(id: NodeId): readonly string[] {
     return valuesOf(this.member(id).machine);
   }
@@ -196,7 +196,7 @@ export class Cluster {
       for (let i = 0; i < base - 1; i++) member.raft.tick();
     }
     for (const member of this.members.values()) {
-      // One tick more ends the lease; whoever's patience ends here too asks for votes, which are lost.
+      // One more tick ends the lease. A member that also times out here asks for votes, and those requests are lost.
       if (member.up && member.raft.role !== 'leader') member.raft.tick();
       member.work();
     }

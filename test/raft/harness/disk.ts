@@ -83,7 +83,7 @@ export class Disk implements LogStore {
     return new Disk(this.#clock);
   }
 
-  /** Damaged entries from here on are dropped; what they may have promised is noted. */
+  /** Drops damaged entries from here on, and notes them as a debt. */
   lose(index: Index): void {
     this.debt = { index: Math.max(this.lastIndex(), this.debt?.index ?? 0), term: this.hard.term };
     this.#entries.length = index - this.#baseIndex - 1;

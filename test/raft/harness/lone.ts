@@ -20,7 +20,7 @@ export interface LoneOptions {
   /** The terms of the entries that are in its log, from index 1. */
   readonly log?: readonly Term[];
   readonly limits?: Partial<RaftLimits>;
-  /** Its start is a life, as in production. */
+  /** Whether each start gets a life number, as in production. */
   readonly hasLives?: boolean;
   readonly debt?: LogDebt;
 }
@@ -60,7 +60,7 @@ export class Lone {
     return Array.from({ length: disk.lastIndex() }, (_, at) => disk.term(at + 1) ?? 0);
   }
 
-  /** Steps this, writes what is to be written, and gives what was said because of it. */
+  /** Steps the message, persists the Ready, and returns the messages sent in response. */
   hear(message: DistributiveOmit<Message, 'to' | 'from'> & { readonly from?: NodeId }): readonly Message[] {
     const before = this.sent.length;
     // The rest of a message stays what it was: only the envelope is completed.

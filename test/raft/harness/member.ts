@@ -1,6 +1,6 @@
 /**
  * One member as a driver would run it: the core, a disk, a state machine, and between them the Readies that are being
- * written. Nothing happens by itself; whoever holds the member says when a Ready is taken and when it is durable.
+ * written. Nothing happens by itself; the test decides when a Ready is taken and when it is durable.
  */
 import {
   bootstrapLog,
@@ -17,7 +17,7 @@ import {
 import { Disk } from './disk.js';
 import { apply, blankMachine, type Machine } from './machine.js';
 
-/** Who wants to know what happens. */
+/** The observer of a member's actions. */
 export interface Surroundings {
   send(message: Message): void;
   /** A Ready was taken; nothing of it is durable. */
@@ -28,9 +28,9 @@ export interface Surroundings {
 
 export interface MemberOptions {
   readonly id: NodeId;
-  /** Of the first members only: what they start from. */
+  /** For the first members only: their initial voters. */
   readonly founders?: readonly NodeId[];
-  /** What it finds when it starts; nothing, if not given. */
+  /** The disk at the start; empty by default. */
   readonly disk?: Disk;
   readonly machine?: Machine;
   readonly random: () => number;
@@ -83,7 +83,7 @@ export class Member {
     return true;
   }
 
-  /** The oldest Ready becomes durable; then what it promises is sent, and what it commits is applied. */
+  /** Makes the oldest Ready durable, sends its promises, and applies its committed entries. */
   persist(): boolean {
     const ready = this.diskHangs ? undefined : this.pending.shift();
     if (!ready) return false;
@@ -101,7 +101,7 @@ export class Member {
     return true;
   }
 
-  /** Whatever there is to do, until there is nothing. */
+  /** Handles Readies until none is left. */
   work(): boolean {
     let worked = false;
     while (this.take() || this.persist()) worked = true;

@@ -1,6 +1,6 @@
 /**
- * Disks that go back to what they were, or are emptied, in worlds where a majority of the voters keeps its past. A member
- * counts as lost until it has settled what it owes, and that is on its disk.
+ * Sets disks back or empties them, while a majority of the voters keeps its past. A member counts as lost until its disk
+ * shows that its debt is settled.
  */
 import { type NodeId, unknownDebt } from '../../../node/raft/index.js';
 import { isLater, lastPromising } from '../../../node/raft/past.js';
@@ -78,9 +78,9 @@ export class Pasts {
     return settled;
   }
 
-  /** Nobody could find out that a whole device went back, if the others did not know better. */
+  /** A whole device that went back can only be noticed if the others remember more than it holds. */
   #allKnowBetter(id: NodeId, image: Disk): boolean {
-    // What it knows to have lost is nothing that others know better.
+    // A known debt is no news to the member.
     const owed = image.debt === undefined || image.debt === unknownDebt ? 0 : image.debt.index;
     const end = { term: image.hard.term, index: Math.max(image.lastIndex(), owed) };
     const continues = image.pasts.find((each) => each.id === id)?.life ?? image.life;

@@ -52,7 +52,7 @@ interface Fetch {
 }
 
 interface PendingRead {
-  /** What was acknowledged to somebody when the read began: it may not be missed. */
+  /** The highest acknowledged write when the read began, which the read must see. */
   readonly atLeast: number;
 }
 
@@ -75,7 +75,7 @@ export class Simulation {
   readonly #unrest: number;
   /** In half of the worlds nobody joins or leaves, so that old members live long enough to have a history. */
   readonly #changesMembers: boolean;
-  /** Of two voters, one that has lost something would keep the other from ever leading. */
+  /** With two voters, a member in debt would keep the other from ever leading. */
   readonly #rots: boolean;
   readonly #pasts: Pasts | undefined;
   #sequence = 0;
@@ -148,7 +148,10 @@ export class Simulation {
     return true;
   }
 
-  /** It helps to replace a leader, forgets that, and hears from then on only that leader, which does not know of the next. */
+  /**
+   * The member helps to replace a leader, forgets that, and hears from then on only that leader, which does not know of the
+   * next.
+   */
   #forgetVote(pasts: Pasts, member: Member): void {
     const leader = this.#leader();
     const next = this.#random.pick([...this.#members.values()].filter((each) => each !== leader && each !== member));
@@ -172,7 +175,7 @@ export class Simulation {
     }
   }
 
-  /** Of three members that all hold their past: the leader, and the one beside it and `member`. */
+  /** The leader and the third member beside `member`, if there are three and all keep their past. */
   #othersOfThree(pasts: Pasts, member: Member): { readonly leader: Member; readonly other: Member } | undefined {
     const leader = this.#leader();
     const other = [...this.#members.values()].find((each) => each !== leader && each !== member);
@@ -261,7 +264,7 @@ export class Simulation {
       leader.raft.propose([bytes(`v${++this.#sequence}`)], `p${this.#sequence}`);
       for (let i = 0; i < 3; i++) exchange([leader], areEntries);
     } else {
-      // Nobody else could tell that it went back, so it goes on with all that the earlier one has stored.
+      // No other member could notice the loss, so continue with everything that the earlier process stored.
       member.disk = earlier.disk.copy();
       member.machine = member.durableMachine = earlier.durableMachine;
       this.#restart(member);
@@ -287,7 +290,7 @@ export class Simulation {
     for (const message of this.#network.splice(0)) this.#arrive(message);
   }
 
-  /** The leader crashes or is cut off with one other, and somebody else loses patience at once. */
+  /** The leader crashes or is cut off with one other, and another member times out at once. */
   #depose(): void {
     const leader = this.#leader();
     if (!leader) return;
@@ -442,7 +445,7 @@ export class Simulation {
 
   #crash(member: Member): void {
     this.#count(member.raft.role === 'leader' ? 'leader crashed' : 'member crashed');
-    // Its readers are gone with it.
+    // The member's waiting reads end with it.
     member.crash();
     this.#fetches = this.#fetches.filter(({ to }) => to !== member.id);
   }
@@ -455,7 +458,7 @@ export class Simulation {
     this.checker.restarted(member);
   }
 
-  /** What it has stored and does not know to be committed is damaged from somewhere on, and dropped. One at a time. */
+  /** Damages and drops a part of the uncommitted tail, on one member at a time. */
   #loseTail({ disk }: Member): void {
     const others = [...this.#members.values()].filter((each) => each.disk !== disk);
     if (others.some(({ raft, up, disk: { debt } }) => (up ? raft.debt : debt) !== undefined)) return;
@@ -523,7 +526,7 @@ export class Simulation {
 
   // -------------------------------------------------------------------------------------------------------------- the end
 
-  /** Faults stop: within a bounded time somebody leads, something new is committed, and every member has it. */
+  /** Faults stop: within a bounded time a member leads, a new entry is committed, and every member has it. */
   #comeToRest(): void {
     this.#lossy = false;
     this.#blocked.clear();

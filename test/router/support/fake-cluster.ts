@@ -66,7 +66,7 @@ export class FakeCluster {
   /** Every event that was published, as any listener hears them. */
   readonly events: QuorateEvent[] = [];
   leader: string | null;
-  /** What is broadcast and given at hello; a test may make it anything. */
+  /** The list that is broadcast and given at hello; a test may set any value. */
   endpoints: EndpointList | null = null;
   /** While false the leader's changes are not published: as if NATS had lost them. */
   publishesChanges = true;
@@ -200,7 +200,7 @@ export class FakeCluster {
     connection.publish(subjects.event(eventSubjectType(event)), JSON.stringify(event));
   }
 
-  /** As it is, valid or not. */
+  /** Sends the body without validating it. */
   send(subject: string, body: unknown): void {
     this.listener.publish(subject, typeof body === 'string' ? body : JSON.stringify(body));
   }

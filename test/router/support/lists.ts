@@ -31,7 +31,7 @@ export function anyList(random: Random): unknown {
   return random.chance(0.05) ? random.pick([null, [], 'x', 5, undefined]) : list;
 }
 
-/** What routers are promised: this list may take the place of the one that is held, or is the same. */
+/** The promise to routers: this list equals the held one, or may replace it. */
 export function isGoodAfter(held: EndpointList | null, incoming: unknown): boolean {
   const list = incoming as EndpointList | null;
   if (list === null || typeof list !== 'object' || !Array.isArray(list.controllers)) return false;

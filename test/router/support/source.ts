@@ -1,4 +1,4 @@
-/** A model in memory with its history, and controllers that know a part of it: what the router side is tested against. */
+/** The source against which routers are tested: a model in memory with its history, and controllers that may lag. */
 import type { Entity, IndexType, ModelChange, Position, Timeline } from '../../../messaging/index.js';
 import type { RouterModelReader } from '../../../node/server/routers/index.js';
 
@@ -81,7 +81,7 @@ export class ModelSource {
   }
 }
 
-/** What one controller holds: the steps that it has taken. */
+/** One controller's copy: the steps that it has applied. */
 export class Replica implements RouterModelReader {
   readonly #source: ModelSource;
   #taken = 0;
