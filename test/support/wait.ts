@@ -38,16 +38,16 @@ export async function eventually<T>(
   } = options;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    let seen: string;
+    let seen: () => string;
     try {
       const value = await condition();
       if (value) return value as Truthy<Awaited<T>>;
-      seen = inspect(show(value), { depth: 6, breakLength: 120 });
+      seen = () => inspect(show(value), { depth: 6, breakLength: 120 });
     } catch (error) {
-      seen = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+      seen = () => (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error));
     }
     if (performance.now() >= deadline) {
-      throw new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms); seen last: ${seen}`);
+      throw new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms); seen last: ${seen()}`);
     }
     await sleep(intervalMs);
   }
