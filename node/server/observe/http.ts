@@ -3,7 +3,7 @@
  * reads only the method and path of a request, and changes nothing. There is no authentication: the answers hold no secrets,
  * and the network decides who can reach the port.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { HttpWanted } from '../config.js';
 
@@ -55,8 +55,7 @@ export async function openHttp(wanted: HttpWanted, routes: HttpRoutes): Promise<
 }
 
 function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpServer> {
-  // An `import` of this module would also load Node's HTTP client, which takes a tenth of a controller's start.
-  const server = process.getBuiltinModule('node:http').createServer(
+  const server = createServer(
     {
       maxHeaderSize: headerBytesMax,
       requestTimeout: requestTimeoutMs,

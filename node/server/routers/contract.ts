@@ -7,7 +7,7 @@ import type { EndpointList, ModelReport, RouterView } from '../../../messaging/s
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { Claim, RouterStates } from './presence.js';
+import type { Claim, RouterStates, Standing } from './presence.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
@@ -36,7 +36,7 @@ export interface RouterServiceOptions {
   /** Whether a controller has not been heard lately. Default: all are heard. */
   readonly isSilent?: (id: string) => boolean;
   /** Judges a router's contents. Default: every position is believed. */
-  readonly contentsOf?: (claim: Claim) => RouterView['contents'];
+  readonly contentsOf?: Standing['contentsOf'];
   readonly publishEvent: (event: RouterServiceEvent) => void;
   readonly heartbeatMs?: number;
   readonly heartbeatsMissedMax?: number;
