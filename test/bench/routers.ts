@@ -257,6 +257,18 @@ async function leaderKill({ cluster, load, someEvents }: LoadedBench): Promise<F
   return {};
 }
 
+/** A new leader compares the contents of all routers before it shows them as in sync. */
+async function comparison({ cluster }: Bench): Promise<Figures> {
+  await cluster.transfer();
+  const asked = ['routers', '--json', '--cluster', cluster.name, '--nats', cluster.natsUrl];
+  await eventually(async () => JSON.parse((await runQuorate(asked)).stdout).inSync === routers, {
+    what: 'all routers to be in sync',
+    timeoutMs: patienceMs,
+    intervalMs: 1_000,
+  });
+  return {};
+}
+
 async function restore({ cluster, load, someEvents }: LoadedBench): Promise<Figures> {
   const leader = await cluster.leader(patienceMs);
   const { path } = await cluster.api.request('snapshot.create', { name: 'bench.snapshot' }, { node: leader });
@@ -379,6 +391,7 @@ async function main(): Promise<void> {
   });
   await measured('the list of routers', bench, () => listing(bench));
   await measured(`${given.rounds} events, one at a time`, bench, () => fanOut(bench));
+  await measured('a new leader shows all routers as in sync', bench, () => comparison(bench));
   const { followed } = await measured(`events at full speed, ${writers} writers`, bench, () => atFullSpeed(bench));
   await faults(bench, Math.max(1, followed * Number(given['load-share'])));
   const { counters } = await fleet.report();

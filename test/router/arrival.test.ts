@@ -152,3 +152,18 @@ test('a router that has fallen silent is waited for a while, unless it said good
   silent({ lastContactMs: 60_000 });
   t.like(await arrival.look([]), { connected: 1, verified: 1, waitingFor: [] });
 });
+
+test('a router that never reports is given up after 15 s, and is still judged if a report comes later', async (t) => {
+  const { source, routers, arrival, holds, wait } = setting();
+  routers.push(view('r1', source));
+  const verdicts: string[] = [];
+  for (let second = 0; second <= 15; second += 1) {
+    await arrival.look([]);
+    verdicts.push(arrival.verdictOf('r1', 'new'));
+    wait(1_000);
+  }
+  t.deepEqual(verdicts, [...Array.from({ length: 15 }, () => 'open'), 'no-reports']);
+  holds('r1');
+  await arrival.look([]);
+  t.is(arrival.verdictOf('r1', 'new'), 'same');
+});

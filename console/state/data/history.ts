@@ -61,8 +61,10 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
 /** Adds events in any order; those that are there already are left out. */
 export function withRows(history: HistoryData, rows: readonly EventRow[]): HistoryData {
   const merged = (group: Group): readonly EventRow[] => {
+    const ofGroup = rows.filter((row) => groupOf(row) === group);
+    if (ofGroup.length === 0) return history[group];
     const held = new Set(history[group].map(({ key }) => key));
-    const added = rows.filter((row) => groupOf(row) === group && !held.has(row.key));
+    const added = ofGroup.filter((row) => !held.has(row.key));
     if (added.length === 0) return history[group];
     const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
     // New events are nearly always later than the stored ones.

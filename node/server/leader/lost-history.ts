@@ -97,8 +97,9 @@ export class LostHistory {
     const mayBegin = now - this.#startedAtMs >= firstLookMs && !mustWait();
     this.#looking = true;
     try {
-      if ((mayBegin && this.#isComparisonDue(now)) || this.#routersWith('checking').length > 0) await this.#compare();
-      if (!mayBegin || this.#witnesses().length === 0) return;
+      const doubts = new Set(this.#claims().map((claim) => this.contentsOf(claim)));
+      if ((mayBegin && this.#isComparisonDue(now)) || doubts.has('checking')) await this.#compare();
+      if (!mayBegin || !doubts.has('differs') || this.#witnesses().length === 0) return;
       // A deposed leader may itself be behind the routers without knowing it.
       await barrier();
       const witnesses = this.#witnesses();
@@ -110,13 +111,13 @@ export class LostHistory {
     }
   }
 
-  #routersWith(contents: RouterView['contents']): readonly Claim[] {
-    return [...(this.#options.routers()?.positions() ?? [])].filter((claim) => this.contentsOf(claim) === contents);
+  #claims(): readonly Claim[] {
+    return [...(this.#options.routers()?.positions() ?? [])];
   }
 
   #witnesses(): readonly Claim[] {
-    return this.#routersWith('differs')
-      .filter(({ id }) => !this.#believedAtMs.has(id))
+    return this.#claims()
+      .filter((claim) => this.contentsOf(claim) === 'differs' && !this.#believedAtMs.has(claim.id))
       .slice(0, witnessesMax);
   }
 
