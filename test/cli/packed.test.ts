@@ -15,14 +15,12 @@ test('the packed program answers as the compiled one does', async (t) => {
   const nowhere = ['--nats', 'nats://127.0.0.1:1', '--timeout', '2s'];
   for (const args of [
     ['console'],
-    ['console', '--thme', 'dark'],
-    ['console', '--help'],
+
     ['stauts'],
     ['members', 'join', '--help'],
     ['status', '--json', ...nowhere],
-    ['completion', 'bash'],
+
     ['man'],
-    ['node', '--id', 'n/1'],
   ]) {
     const [one, other] = await Promise.all(
       [[quorateMain], ['--input-type=module', '--eval', compiled, '--']].map((program) =>

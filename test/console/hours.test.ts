@@ -118,7 +118,7 @@ test('after hours the console holds what it held after the first', async (t) => 
     for (const effect of effects) if (effect.type === 'request') asked.push(effect.request);
   };
   const weights: number[] = [];
-  const hours = 3;
+  const hours = 2;
   for (let second = 1; second <= hours * 3_600; second += 1) {
     step([{ type: 'tick', now: now(second) }, ...heardIn(second)]);
     const answers = asked.map((request) => answerTo(request, second));

@@ -118,7 +118,7 @@ if (findTool('tmux') === undefined) {
       const terminal = await consoleOn(cluster, '--read-only');
       await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);
       await terminal.waitForText('locked', waitMs);
-      await command(terminal, 'transfer n2');
+      await command(terminal, 'remove n2');
       await terminal.waitForText('the console is locked', waitMs);
       await command(terminal, 'unlock');
       await terminal.waitForText('Unlocked', waitMs);

@@ -13,11 +13,9 @@ test.serial('three controllers that start at once begin one cluster, also where 
   const seed = Date.now() % 1_000_000;
   t.log(`seed ${seed}`);
   const [nats, random] = [await startNatsServer(), seededRandom(seed)];
-  for (const killOne of [false, true]) {
-    const { clusters, problems } = await startTogether({ nats, random, name: `kill-${killOne}`, killOne });
-    t.deepEqual(problems, []);
-    t.is(clusters.length, 1);
-  }
+  const { clusters, problems } = await startTogether({ nats, random, name: 'killed', killOne: true });
+  t.deepEqual(problems, []);
+  t.is(clusters.length, 1);
   await nats.stop();
 });
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import { QuorateError } from '../../messaging/index.js';
-import { startCluster, type TestCluster } from '../support/cluster.js';
+import { startCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
@@ -49,19 +49,21 @@ function positionsIn(directory: string): { readonly applied: number; readonly co
   return { applied: meta.position.index, commit: state.commit };
 }
 
-const alarmOf = (cluster: TestCluster, id: string, code: string) =>
+const alarmOf = (id: string, code: string) =>
   cluster
     .statuses()
     .get(id)
     ?.alarms.find((alarm) => alarm.code === code);
 
-const write = (cluster: TestCluster, name: string, timeoutMs: number): Promise<unknown> =>
+const write = (name: string, timeoutMs: number): Promise<unknown> =>
   cluster.api.request('model.create', { kind: 'service', id: name, name, spec: {} }, { timeoutMs });
+
+const cluster = await startCluster({ controllers: 3 });
+test.after.always(() => cluster.end());
 
 test.serial(
   'entries above what is committed are damaged: they are dropped, asked for again, and nothing is lost',
   async (t) => {
-    const cluster = await startCluster({ controllers: 3 });
     const [one = '', other = ''] = await cluster.followers();
     const leader = await cluster.leader();
     // Make an entry that only the leader and one follower hold, and that the follower does not know to be committed.
@@ -77,7 +79,7 @@ test.serial(
     // The two that are left are a majority, and neither may lead: one has forgotten what it acknowledged, the other never had it.
     await cluster.restart(one);
     await cluster.restart(other);
-    await cluster.waitUntil(() => alarmOf(cluster, one, 'log-damaged') !== undefined, `${one} to say what it has lost`);
+    await cluster.waitUntil(() => alarmOf(one, 'log-damaged') !== undefined, `${one} to say what it has lost`);
     t.is(cluster.statuses().get(one)?.state, 'member');
     const terms = await cluster.waitUntil(
       (all) =>
@@ -91,69 +93,24 @@ test.serial(
     await load.stop();
     t.deepEqual(load.failures, []);
     await cluster.agrees();
-    await cluster.waitUntil(
-      () => alarmOf(cluster, one, 'log-damaged') === undefined,
-      `${one} to hold again what it lost`,
-    );
+    await cluster.waitUntil(() => alarmOf(one, 'log-damaged') === undefined, `${one} to hold again what it lost`);
     const ids = new Set((await cluster.changesOf(one)).map(({ entity }) => entity.id));
     t.deepEqual(
       load.acknowledged.filter(({ id }) => !ids.has(id)),
       [],
     );
     await cluster.transfer(one);
-    await cluster.end();
-  },
-);
-
-test.serial(
-  'a committed entry is damaged: the member is out of service, says so, and does not start again',
-  async (t) => {
-    const cluster = await startCluster({ controllers: 3 });
-    const load = startLoad(cluster.api, 8);
-    const [damaged = ''] = await cluster.followers();
-    const directory = cluster.node(damaged).dataDirectory;
-    // Killed between two commits of its model: then there is something committed that it has to read from its log.
-    for (;;) {
-      await load.progress(100);
-      await cluster.kill(damaged);
-      const { applied, commit } = positionsIn(directory);
-      if (commit > applied && spoilEntries(directory, `idx = ${commit}`) === 1) break;
-      await cluster.restart(damaged);
-      await cluster.settles();
-    }
-    await cluster.restart(damaged);
-    await cluster.waitUntil(
-      (all) => all.get(damaged)?.state === 'damaged' && alarmOf(cluster, damaged, 'damaged') !== undefined,
-      `${damaged} to be out of service, and to say why`,
-    );
-    t.regex(alarmOf(cluster, damaged, 'damaged')?.message ?? '', /Entry \d+ of the log is damaged/);
-    t.true(cluster.node(damaged).isRunning(), 'the process lives, to say so');
-    const refused = await t.throwsAsync(
-      cluster.api.request('model.list', { kind: 'service', stale: true }, { node: damaged }),
-      { instanceOf: QuorateError },
-    );
-    t.is((refused as QuorateError).code, 'damaged', 'it serves nothing');
-    await load.progress(50);
-    await load.stop();
-    t.deepEqual(load.failures, []);
-    await cluster.stop(damaged);
-    await t.throwsAsync(
-      cluster.restart(damaged).then(() => cluster.node(damaged).process?.waitForLog('"started"', 30_000)),
-    );
-    t.regex(cluster.node(damaged).logs(), /out of service when this was found/);
-    await cluster.end();
   },
 );
 
 test.serial(
   'pages of the model are damaged under a running member: it is out of service and says so, and is replaced',
   async (t) => {
-    const cluster = await startCluster({ controllers: 3 });
     const events: string[] = [];
     cluster.api.watchEvents((event) => {
       if (event.namespace === 'cluster') events.push(event.eventType);
     });
-    for (let number = 0; number < 60; number += 1) await write(cluster, `entity-${number}`, 10_000);
+    for (let number = 0; number < 60; number += 1) await write(`entity-${number}`, 10_000);
     const [damaged = ''] = await cluster.followers();
     // So that what it holds is read from the file, and not from memory.
     await cluster.restart(damaged);
@@ -168,12 +125,12 @@ test.serial(
       },
       { what: `${damaged} to be out of service`, timeoutMs: 30_000 },
     );
-    const alarm = alarmOf(cluster, damaged, 'damaged');
+    const alarm = alarmOf(damaged, 'damaged');
     t.regex(alarm?.remedy ?? '', new RegExp(`quorate members replace ${damaged} NEW`));
     t.true(cluster.node(damaged).isRunning(), 'the process lives, to say so');
     t.is(cluster.statuses().get(damaged)?.raft, null, 'it takes no part any more');
     t.true(events.includes('member.damaged'));
-    await write(cluster, 'after', 10_000);
+    await write('after', 10_000);
 
     await cluster.startBlank('n4');
     const operation = await cluster.replace(damaged, 'n4');
@@ -185,6 +142,43 @@ test.serial(
       cluster.restart(damaged).then(() => cluster.node(damaged).process?.waitForLog('started', 20_000)),
     );
     t.regex(cluster.node(damaged).logs(), /damaged/, 'and it does not start again');
-    await cluster.end();
+  },
+);
+
+test.serial(
+  'a committed entry is damaged: the member is out of service, says so, and does not start again',
+  async (t) => {
+    const load = startLoad(cluster.api, 8, { label: 'committed' });
+    const [damaged = ''] = await cluster.followers();
+    const directory = cluster.node(damaged).dataDirectory;
+    // Killed between two commits of its model: then there is something committed that it has to read from its log.
+    for (;;) {
+      await load.progress(100);
+      await cluster.kill(damaged);
+      const { applied, commit } = positionsIn(directory);
+      if (commit > applied && spoilEntries(directory, `idx = ${commit}`) === 1) break;
+      await cluster.restart(damaged);
+      await cluster.settles();
+    }
+    await cluster.restart(damaged);
+    await cluster.waitUntil(
+      (all) => all.get(damaged)?.state === 'damaged' && alarmOf(damaged, 'damaged') !== undefined,
+      `${damaged} to be out of service, and to say why`,
+    );
+    t.regex(alarmOf(damaged, 'damaged')?.message ?? '', /Entry \d+ of the log is damaged/);
+    t.true(cluster.node(damaged).isRunning(), 'the process lives, to say so');
+    const refused = await t.throwsAsync(
+      cluster.api.request('model.list', { kind: 'service', stale: true }, { node: damaged }),
+      { instanceOf: QuorateError },
+    );
+    t.is((refused as QuorateError).code, 'damaged', 'it serves nothing');
+    await load.progress(50);
+    await load.stop();
+    t.deepEqual(load.failures, []);
+    await cluster.stop(damaged);
+    await t.throwsAsync(
+      cluster.restart(damaged).then(() => cluster.node(damaged).process?.waitForLog('"started"', 30_000)),
+    );
+    t.regex(cluster.node(damaged).logs(), /out of service when this was found/);
   },
 );

@@ -5,8 +5,31 @@ import { startCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
+const cluster = await startCluster({ controllers: 3 });
+test.after.always(() => cluster.end());
+
+test.serial('every controller answers as a NATS service', async (t) => {
+  for (const verb of ['PING', 'INFO', 'STATS']) {
+    const nodes: string[] = [];
+    for await (const message of await cluster.connection.requestMany(`$SRV.${verb}.quorate-controller`, '', {
+      strategy: 'count',
+      maxMessages: 3,
+      maxWait: 30_000,
+    })) {
+      const { name, metadata } = message.json<{ name: string; metadata: { cluster: string; node: string } }>();
+      t.is(name, 'quorate-controller');
+      t.is(metadata.cluster, cluster.name);
+      nodes.push(metadata.node);
+    }
+    t.deepEqual(
+      nodes.sort((a, b) => (a < b ? -1 : 1)),
+      ['n1', 'n2', 'n3'],
+      verb,
+    );
+  }
+});
+
 test.serial('every change is published, also those that the leader had not published when it was killed', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
   const heard: QuorateEvent[] = [];
   cluster.api.watchEvents((event) => heard.push(event));
   await cluster.connection.flush();
@@ -18,10 +41,10 @@ test.serial('every change is published, also those that the leader had not publi
   const patch = { name: 'store', tags: { site: 'oslo' } };
   await cluster.api.request('model.update', { kind: 'service', id: shop.id, patch });
   const load = startLoad(cluster.api, 16);
-  await load.progress(400);
+  await load.progress(150);
   const killed = await cluster.leader();
   await cluster.kill(killed);
-  await load.progress(400);
+  await load.progress(150);
   await load.stop();
   await cluster.settles();
   const [alive = ''] = (['n1', 'n2', 'n3'] as const).filter((id) => id !== killed);
@@ -61,11 +84,9 @@ test.serial('every change is published, also those that the leader had not publi
   await cluster.api.request('model.undo', { change: formatPosition(past[0]?.position ?? null) });
   t.like((await cluster.api.request('model.get', { kind: 'service', name: 'shop' })).entity, { version: 3, tags: {} });
   await cluster.agrees();
-  await cluster.end();
 });
 
 test.serial('leadership, membership and quorum are told under their names', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
   const types: string[] = [];
   cluster.api.watchEvents((event) => types.push('eventType' in event ? event.eventType : ''), 'cluster.>');
   await cluster.connection.flush();
@@ -98,28 +119,4 @@ test.serial('leadership, membership and quorum are told under their names', asyn
   await cluster.remove('n4');
   await told('member.removed');
   t.pass();
-  await cluster.end();
-});
-
-test.serial('every controller answers as a NATS service', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
-  for (const verb of ['PING', 'INFO', 'STATS']) {
-    const nodes: string[] = [];
-    for await (const message of await cluster.connection.requestMany(`$SRV.${verb}.quorate-controller`, '', {
-      strategy: 'count',
-      maxMessages: 3,
-      maxWait: 30_000,
-    })) {
-      const { name, metadata } = message.json<{ name: string; metadata: { cluster: string; node: string } }>();
-      t.is(name, 'quorate-controller');
-      t.is(metadata.cluster, cluster.name);
-      nodes.push(metadata.node);
-    }
-    t.deepEqual(
-      nodes.sort((a, b) => (a < b ? -1 : 1)),
-      ['n1', 'n2', 'n3'],
-      verb,
-    );
-  }
-  await cluster.end();
 });

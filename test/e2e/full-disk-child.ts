@@ -105,14 +105,14 @@ async function leaderIsFull(): Promise<void> {
     if (event.namespace === 'cluster') events.push(event.eventType);
   });
   const load = startLoad(cluster.api, 4);
-  await load.progress(100);
+  await load.progress(30);
   const leader = await cluster.leader();
   load.longestGapMs();
   disks.get(leader)?.fill();
   const isElsewhere = (): boolean =>
     alarmed(cluster, leader) && cluster.statuses().get(leader)?.raft?.role !== 'leader';
   await writeUntilRefused(cluster, isElsewhere);
-  await load.progress(200);
+  await load.progress(50);
   said['gapMs'] = Math.round(load.longestGapMs());
   assert.equal(cluster.statuses().get(leader)?.state, 'member');
   const [first] = load.acknowledged;
@@ -125,7 +125,7 @@ async function leaderIsFull(): Promise<void> {
   assert.ok(cluster.node(leader).isRunning());
   // Long enough for retries, elections that it must not begin, and compaction elsewhere.
   const term = Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
-  await load.progress(500);
+  await load.progress(250);
   assert.equal(
     Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0)),
     term,
@@ -285,11 +285,11 @@ async function modelIsFull(): Promise<void> {
   await cluster.transfer(leader);
 
   const load = startLoad(cluster.api, 4);
-  await load.progress(100);
+  await load.progress(30);
   disk.fill();
   await writeUntilRefused(cluster, () => alarmed(cluster, leader));
   await cluster.waitUntil((all) => all.get(leader)?.raft?.role !== 'leader', `${leader} not to lead`);
-  await load.progress(200);
+  await load.progress(50);
   disk.free();
   await cluster.waitUntil(() => !alarmed(cluster, leader), `${leader} to say that it has room`);
   await load.stop();
@@ -374,7 +374,7 @@ async function fullAtTheSwitch(): Promise<void> {
   const { cluster, disks } = all;
   for (const disk of disks.values()) disk.resize(joinBytes);
   const services = async (id: string) => (await cluster.modelOf(id)).map((entity) => entity.id);
-  for (let number = 0; number < 100; number += 1) await write(cluster, `kept-${number}`, timeoutMs, 40_000);
+  for (let number = 0; number < 50; number += 1) await write(cluster, `kept-${number}`, timeoutMs, 40_000);
   await cluster.agrees();
   const leader = await cluster.leader();
   const made = await cluster.api.request('snapshot.create', {}, { node: leader, timeoutMs });

@@ -132,12 +132,12 @@ test.serial(
 );
 
 test.serial(
-  'candidate-id-unused, target-reachable: a member that is away is removed, and its id is not joined again',
+  'candidate-id-unused, target-reachable: a learner that is away is removed and learns of it, and its id is not joined again',
   async (t) => {
     t.timeout(4 * patienceMs);
-    const gone = await startCandidate(cluster, 'gone', {});
+    await cluster.startBlank('gone');
     await cluster.run({ workflow: 'join', node: 'gone', role: 'learner' }, patienceMs);
-    await gone.kill();
+    await cluster.kill('gone');
     const warned = await eventually(
       async () => {
         const { findings } = await cluster.api.request('operation.plan', { workflow: 'remove', node: 'gone' });
@@ -147,6 +147,10 @@ test.serial(
     );
     t.regex(warned.sentence, /gone was last seen/);
     await cluster.run({ workflow: 'remove', node: 'gone' }, patienceMs);
+    // A learner never speaks first, so the leader has to call it.
+    await cluster.restart('gone');
+    await cluster.waitUntil((all) => all.get('gone')?.state === 'removed', 'the learner to know it', patienceMs);
+    await cluster.stop('gone');
     const again = await startCandidate(cluster, 'gone', {});
     await isExactly(t, cluster, 'gone', { check: 'candidate-id-unused', says: /with the id gone was removed earlier/ });
     await again.kill();

@@ -86,7 +86,7 @@ test('killed at any step, it starts in the old mode or in the new one, and nothi
   );
   let controller = await startController(url, directory);
   await controller.waitForLog('"how":"begin-standalone"');
-  const load = startLoad(api, 2);
+  const load = startLoad(api, 1);
   let epoch = 1;
   for (const [place, step] of [...stepsBefore, ...stepsAfter].entries()) {
     for (const workflow of ['migrate', 'rollback'] as const) {

@@ -10,22 +10,21 @@ import {
   type RouterView,
   subjectsOf,
 } from '../../messaging/index.js';
-import { startCluster, type TestCluster } from '../support/cluster.js';
+import { startCluster } from '../support/cluster.js';
 import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { type Load, startLoad } from './load.js';
 
-const routers = ['r1', 'r2', 'r3'];
+const routers = ['r1', 'r2'];
 
-async function begin(): Promise<TestCluster> {
-  const cluster = await startCluster({ standalone: true, routers: routers.length });
-  for (const id of routers) await cluster.router(id).process?.waitForLog('"message":"live"');
-  return cluster;
-}
+// Each test goes on from the state that the one before it left.
+const cluster = await startCluster({ standalone: true, routers: routers.length });
+for (const id of routers) await cluster.router(id).process?.waitForLog('"message":"live"');
+test.after.always(() => cluster.end());
 
 /** Compares the acknowledged writes with the changes that each router applied. */
-async function nothingLost(t: ExecutionContext, cluster: TestCluster, load: Load): Promise<void> {
+async function nothingLost(t: ExecutionContext, load: Load): Promise<void> {
   t.deepEqual(load.failures, []);
   const acknowledged = new Set(load.acknowledged.map(({ id }) => id));
   t.is(acknowledged.size, load.acknowledged.length);
@@ -59,7 +58,7 @@ async function nothingLost(t: ExecutionContext, cluster: TestCluster, load: Load
 }
 
 /** The answer to a write without retries during the pause. */
-async function answeredInPause(cluster: TestCluster) {
+async function answeredInPause() {
   const subject = subjectsOf(cluster.name).api('leader', 'raw', 'model.create');
   let number = 0;
   return await eventually(
@@ -91,17 +90,16 @@ test.serial(
   'routers that took high legacy indexes take the small raft indexes after them, and those of a rollback and of a second migration',
   async (t) => {
     t.timeout(300_000);
-    const cluster = await begin();
     const load = startLoad(cluster.api, 4);
     await load.progress(300);
     load.longestGapMs();
 
-    const [migrated, paused] = await Promise.all([cluster.run({ workflow: 'migrate' }), answeredInPause(cluster)]);
+    const [migrated, paused] = await Promise.all([cluster.run({ workflow: 'migrate' }), answeredInPause()]);
     t.log(...stepsOf(migrated));
     t.is(paused.code, 'paused', 'who does not try again is told why');
     const retried = await cluster.api.request('model.create', paused.draft, { requestId: paused.requestId });
     t.is(retried.entity.version, 1, 'and gets it done, once, when it does');
-    await load.progress(100);
+    await load.progress(40);
     t.log(`longest gap in writes: ${Math.round(load.longestGapMs())} ms`);
     const first = (await cluster.api.request('status.get', {}, { node: 'n1' })).position;
     t.is(first?.indexType, 'raft');
@@ -113,7 +111,7 @@ test.serial(
 
     const rolledBack = await cluster.run({ workflow: 'rollback' });
     t.log(...stepsOf(rolledBack));
-    await load.progress(100);
+    await load.progress(40);
     t.log(`longest gap in writes: ${Math.round(load.longestGapMs())} ms`);
     const status = await cluster.api.request('status.get', {}, { node: 'n1' });
     t.is(status.state, 'standalone');
@@ -125,12 +123,11 @@ test.serial(
     );
 
     await cluster.run({ workflow: 'migrate' });
-    await load.progress(100);
+    await load.progress(40);
     await load.stop();
-    await nothingLost(t, cluster, load);
+    await nothingLost(t, load);
     const { routers: views } = await cluster.api.request('routers.list', {});
-    t.deepEqual(positionsOf(views), ['raft 4', 'raft 4', 'raft 4']);
-    await cluster.end();
+    t.deepEqual(positionsOf(views), ['raft 4', 'raft 4']);
   },
 );
 
@@ -138,15 +135,12 @@ test.serial(
   'a cluster of three rolls back: the others are removed and know it, also the one that was away',
   async (t) => {
     t.timeout(300_000);
-    const cluster = await begin();
-    const load = startLoad(cluster.api, 2);
-    await load.progress(50);
-    await cluster.run({ workflow: 'migrate' });
+    const load = startLoad(cluster.api, 1, { label: 'load-three' });
     for (const id of ['n2', 'n3']) {
       await cluster.startBlank(id);
       await cluster.join(id);
     }
-    await load.progress(50);
+    await load.progress(10);
     await cluster.transfer('n2');
     await cluster.kill('n3', 'SIGKILL');
     const rolledBack = await cluster.run({ workflow: 'rollback', node: 'n1' }, 90_000);
@@ -158,24 +152,25 @@ test.serial(
       'both to say that they are removed',
     );
     t.is(cluster.statuses().get('n1')?.state, 'standalone');
-    await load.progress(50);
+    await load.progress(10);
 
     await cluster.run({ workflow: 'migrate' });
     await cluster.startBlank('n4');
     await cluster.join('n4');
     const plan = await cluster.api.request('operation.plan', { workflow: 'join', node: 'n2' });
     t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'fail');
-    await load.progress(50);
+    await load.progress(10);
     await load.stop();
-    await nothingLost(t, cluster, load);
-    t.is((await cluster.modelOf('n4')).length, load.acknowledged.length);
-    await cluster.end();
+    await nothingLost(t, load);
+    await cluster.settles();
+    t.deepEqual(await cluster.modelOf('n4'), await cluster.modelOf('n1'));
   },
 );
 
 test.serial('routers that do not understand raft indexes are named, and left behind only when they are', async (t) => {
   t.timeout(300_000);
-  const cluster = await begin();
+  await Promise.all([cluster.stop('n2'), cluster.stop('n3')]);
+  await cluster.run({ workflow: 'rollback', node: 'n1' });
   const old = await connectRouter({
     cluster: cluster.name,
     id: 'old',
@@ -203,7 +198,7 @@ test.serial('routers that do not understand raft indexes are named, and left beh
   await cluster.run({ workflow: 'migrate', leaveBehind: ['old'] });
   await eventually(() => old.phase === 'refused', { what: 'the old router to be refused', show: () => old.phase });
   const { routers: views } = await cluster.api.request('routers.list', {});
-  t.deepEqual(positionsOf(views.filter(({ id }) => id !== 'old')), ['raft 2', 'raft 2', 'raft 2']);
+  t.deepEqual(positionsOf(views.filter(({ id }) => id !== 'old')), ['raft 8', 'raft 8']);
   t.is(views.find(({ id }) => id === 'old')?.refused?.code, 'hello-refused');
   const shown = await runQuorate(['routers', '--cluster', cluster.name, '--nats', cluster.natsUrl]);
   t.regex(
@@ -212,5 +207,4 @@ test.serial('routers that do not understand raft indexes are named, and left beh
     'the operator sees which one, and why',
   );
   await old.close();
-  await cluster.end();
 });

@@ -84,10 +84,10 @@ test.serial(
 
     // The removal is durable: they start as removed without hearing another controller.
     await cluster.stop('n4');
-    await Promise.all(['n1', 'n2', 'n3', 'n5'].map((id) => cluster.restart(id)));
+    await Promise.all([cluster.stop('n2'), cluster.stop('n3'), cluster.restart('n1'), cluster.restart('n5')]);
     await cluster.waitUntil(
-      (statuses) => ['n1', 'n2', 'n3', 'n5'].every((id) => statuses.get(id)?.state === 'removed'),
-      'all four to start as removed',
+      (statuses) => ['n1', 'n5'].every((id) => statuses.get(id)?.state === 'removed'),
+      'both to start as removed',
       patienceMs,
     );
     await cluster.restart('n4');

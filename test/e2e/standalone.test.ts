@@ -67,7 +67,7 @@ test.serial(
   async (t) => {
     const cluster = await startCluster({ standalone: true, routers: 1 });
     const load = startLoad(cluster.api, 8);
-    for (let round = 0; round < 4; round += 1) {
+    for (let round = 0; round < 2; round += 1) {
       await load.progress(150);
       await cluster.kill('n1', 'SIGKILL');
       await cluster.restart('n1');

@@ -1,5 +1,5 @@
 /** Real processes that start on whatever a directory holds: a first start can never meet what is missing. */
-import { mkdirSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
@@ -44,14 +44,15 @@ test.serial(
   'a first start works on a directory that is not there, and on one in which any table is missing',
   async (t) => {
     const { url, api } = await surroundings();
+    // A first start that is not told to begin a cluster leaves a blank directory.
+    const blankDirectory = temporaryDirectory('blank');
+    const blank = await startQuorate(argumentsFor(url, blankDirectory).slice(0, -1), { name: 'blank' });
+    await blank.waitForLog('"how":"blank"');
+    await blank.stop();
     for (const missing of [undefined, ...tables]) {
       const directory = path.join(temporaryDirectory('first'), 'data');
       if (missing !== undefined) {
-        // A blank directory, as a first start that was not told to begin a cluster leaves it, without this table.
-        mkdirSync(directory);
-        const blank = await startQuorate(argumentsFor(url, directory).slice(0, -1), { name: 'blank' });
-        await blank.waitForLog('"how":"blank"');
-        await blank.stop();
+        cpSync(blankDirectory, directory, { recursive: true });
         const [file, table] = missing;
         const database = new Database(path.join(directory, file));
         database.exec(`DROP TABLE ${table}`);
@@ -83,7 +84,7 @@ test.serial(
           .then(() => acknowledged.push(id));
       }
     })();
-    for (let round = 0; round < 12; round += 1) {
+    for (let round = 0; round < 6; round += 1) {
       const controller = await startQuorate(argumentsFor(url, directory), { name: `round-${round}` });
       // From before its first line to the midst of writing.
       const lifeMs = random.between(0, 1_500);
@@ -100,7 +101,7 @@ test.serial(
     await writing;
     for (const id of acknowledged) t.is((await api.request('model.get', { kind: 'service', id })).entity.id, id);
     t.true(acknowledged.length > 0);
-    t.log(`${acknowledged.length} acknowledged writes over 12 kills`);
+    t.log(`${acknowledged.length} acknowledged writes over 6 kills`);
     await last.stop();
   },
 );

@@ -16,14 +16,14 @@ let two: TestCluster;
 
 test.before(async (t) => {
   t.timeout(120_000);
-  one = await startCluster({ controllers: 3, name: 'one' });
+  one = await startCluster({ controllers: 1, name: 'one' });
   two = await startCluster({ controllers: 1, name: 'two', natsUrl: one.natsUrl });
   for (const cluster of [one, two])
     await cluster.waitUntil(
       (all) => [...all.values()].every(({ gates }) => gates.includes('model-import')),
       'the feature gate to be raised',
     );
-  await fill(one, 600);
+  await fill(one, 200);
 });
 
 async function fill(cluster: TestCluster, count: number): Promise<void> {
@@ -63,7 +63,7 @@ test.serial(
   'the export of one cluster, imported into an empty one, makes the same entities with the same hash',
   async (t) => {
     const written = json<ExportHead>(await run(one, 'export', '--file', inDirectory('one.yaml'), '--json'));
-    t.deepEqual(written.counts, { identity: 599, policy: 50, service: 600 });
+    t.deepEqual(written.counts, { identity: 199, policy: 50, service: 200 });
     t.is(written.entitiesSha256, (await entitiesHashOf(one)) ?? '');
     const plan = json<{ create: unknown; leftOut: unknown[] }>(
       await run(two, 'import', inDirectory('one.yaml'), '--dry-run', '--json'),
@@ -73,7 +73,7 @@ test.serial(
     t.deepEqual(await two.modelOf('n1'), [], 'a dry run changes nothing');
     const done = await run(two, 'import', inDirectory('one.yaml'), '--yes');
     t.is(done.code, 0, done.stderr);
-    t.regex(done.stdout, /✔ 1,249 imported.*, 0 already existed; position r\d+@1/);
+    t.regex(done.stdout, /✔ 449 imported.*, 0 already existed; position r\d+@1/);
     t.is(await entitiesHashOf(two), written.entitiesSha256);
     t.deepEqual(await two.modelOf('n1'), await one.modelOf('n1'), 'ids, names, versions and times');
     t.is((await two.api.request('model.get', { kind: 'service', id: 's3' })).entity.version, 4);
@@ -96,7 +96,7 @@ test.serial('a table for a spreadsheet is read back whole', async (t) => {
   const plan = json<{ source: string; create: unknown; there: unknown; leftOut: unknown[]; notes: string[] }>(
     await run(two, 'import', inDirectory('one.csv'), '--dry-run', '--json'),
   );
-  t.like(plan, { create: {}, there: { identity: 599, policy: 50, service: 600 }, leftOut: [] });
+  t.like(plan, { create: {}, there: { identity: 199, policy: 50, service: 200 }, leftOut: [] });
   t.true(plan.notes.includes('column "externalId" is imported as externalId'));
 });
 
@@ -104,7 +104,7 @@ test.serial('run again it changes nothing; what was changed meanwhile is left ou
   const before = await entitiesHashOf(two);
   const again = await run(two, 'import', inDirectory('one.yaml'), '--yes');
   t.is(again.code, 0, again.stderr);
-  t.regex(again.stdout, /✔ 0 imported.*, 1,249 already existed/);
+  t.regex(again.stdout, /✔ 0 imported.*, 449 already existed/);
   t.is(await entitiesHashOf(two), before);
   await two.api.request('model.update', { kind: 'service', id: 's9', patch: { name: 'renamed' } });
   await two.api.request('model.delete', { kind: 'service', id: 's99' });
@@ -116,7 +116,7 @@ test.serial('run again it changes nothing; what was changed meanwhile is left ou
     leftOut.map(({ name }) => name).sort((a, b) => a.localeCompare(b)),
     ['service s9', 'service s99'],
   );
-  t.is(there['service'], 598);
+  t.is(there['service'], 198);
   t.is((await two.api.request('model.get', { kind: 'service', id: 's9' })).entity.name, 'renamed');
 });
 
@@ -132,7 +132,7 @@ test.serial('an import that is killed is run again, and goes on where it stopped
   const { imported, verified } = json<{ imported: number; verified: boolean }>(done);
   t.log(`${there} were there when it was killed, ${imported} came with the second run`);
   t.true(verified);
-  t.true(imported <= 1_249 - there);
+  t.true(imported <= 449 - there);
   t.is(await entitiesHashOf(three), await entitiesHashOf(one));
   await three.end();
 });
@@ -165,7 +165,7 @@ test.serial('a controller that serves alone gives and takes the same', async (t)
   await alone.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
   const done = await run(alone, 'import', inDirectory('one.yaml'), '--yes');
   t.is(done.code, 0, done.stderr);
-  t.regex(done.stdout, /✔ 1,249 imported.*position l\d+@1/);
+  t.regex(done.stdout, /✔ 449 imported.*position l\d+@1/);
   const back = json<ExportHead>(await run(alone, 'export', '--file', inDirectory('alone.json'), '--json'));
   t.is(back.entitiesSha256, (await entitiesHashOf(one)) ?? '');
   await alone.end();

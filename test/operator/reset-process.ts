@@ -1,5 +1,6 @@
 /** A process that resets a directory and ends itself with SIGKILL after the given number of steps: DIRECTORY keep|delete STEPS */
-import { lockDirectory, type ResetStep, resetDirectory } from '../../node/storage/index.js';
+import { lockDirectory } from '../../node/storage/directory/lock.js';
+import { type ResetStep, resetDirectory } from '../../node/storage/directory/reset.js';
 
 const [directory = '', keep, steps = '0'] = process.argv.slice(2);
 let taken = 0;

@@ -12,7 +12,7 @@ let cluster: TestCluster;
 const timeoutMs = 300_000;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 3, nodeArguments: ['--compare-every', '500ms'] });
+  cluster = await startCluster({ controllers: 3, nodeArguments: ['--compare-every', '2s'] });
   await writeEntities(cluster, 20);
 });
 
@@ -64,7 +64,7 @@ test.serial('also while writes go on, at one position that they came to', async 
   t.timeout(timeoutMs);
   let isWriting = true;
   let written = 0;
-  const writers = Array.from({ length: 3 }, async (_, writer) => {
+  const writers = Array.from({ length: 1 }, async (_, writer) => {
     for (let each = 0; isWriting; each++) {
       await cluster.api.request(
         'model.create',
@@ -133,6 +133,19 @@ test.serial('one row that was changed on one member: command, alarm and event na
   stop();
 });
 
+test.serial('a member that is away is named, and the others are compared', async (t) => {
+  const [away = ''] = await cluster.followers();
+  await cluster.stop(away);
+  const told = await verify();
+  t.is(told.code, 0, JSON.stringify(told));
+  t.is(told.groups[0]?.nodes.length, 2);
+  t.deepEqual(
+    told.missing.map(({ node }) => node),
+    [away],
+  );
+  await cluster.end();
+});
+
 test.serial(
   'what the command sees is an alarm at once, however seldom the leader looks by itself; and ends as soon',
   async (t) => {
@@ -162,17 +175,3 @@ test.serial(
     await rare.end();
   },
 );
-
-test.serial('a member that is away is named, and the others are compared', async (t) => {
-  const [away = ''] = await cluster.followers();
-  await cluster.stop(away);
-  const told = await verify();
-  t.is(told.code, 0, JSON.stringify(told));
-  t.is(told.groups[0]?.nodes.length, 2);
-  t.deepEqual(
-    told.missing.map(({ node }) => node),
-    [away],
-  );
-  await cluster.restart(away);
-  await cluster.settles();
-});

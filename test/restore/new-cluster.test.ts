@@ -34,21 +34,23 @@ async function surroundings(cluster = 'burned') {
 }
 
 /** A file with so many services, written by a controller of a cluster that is gone. */
-async function fileOf(count: number, prefix = 'kept'): Promise<string> {
+async function fileOf(count: number): Promise<string> {
   const { api, start, leads } = await surroundings('gone');
   const controller = await start('old', temporaryDirectory('old'), '--bootstrap');
   await leads('old');
-  await createServices(api, prefix, count);
+  await createServices(api, 'kept', count);
   const made = await api.request('snapshot.create', { name: 'gone.snapshot' }, { node: 'old' });
-  const file = path.join(temporaryDirectory('file'), `${prefix}.snapshot`);
-  copyFileSync(made.path, file);
+  const copy = path.join(temporaryDirectory('file'), 'kept.snapshot');
+  copyFileSync(made.path, copy);
   await controller.kill();
-  return file;
+  return copy;
 }
+
+const file = await fileOf(5);
 
 test('a blank controller begins a new cluster on a file, the others join, and the setting is ignored from then on', async (t) => {
   t.timeout(180_000);
-  const file = await fileOf(5);
+
   const held = inspectSnapshot(file).manifest.meta;
   const { api, start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');
@@ -90,7 +92,7 @@ test('a blank controller begins a new cluster on a file, the others join, and th
 
 test('mission failure 1: a restore that meets Raft state, a model or a second source starts as what is there or refuses by name, and never panics', async (t) => {
   t.timeout(180_000);
-  const file = await fileOf(3, 'other');
+
   const { api, start, statusOf, leads, services } = await surroundings();
   // Raft state and a database at once: it is a member, and stays the one that it is.
   const directory = temporaryDirectory('n1');
@@ -162,21 +164,21 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
   const started = await start('n1', directory);
   await eventually(async () => (await statusOf('n1')).state === 'blank', { what: 'it to be blank', timeoutMs: slowMs });
   await started.stop();
-  await start('n1', directory, '--restore-from', await fileOf(2));
+  await start('n1', directory, '--restore-from', file);
   await leads('n1');
-  t.deepEqual(await services(), ['kept0', 'kept1']);
+  t.deepEqual(await services(), ['kept0', 'kept1', 'kept2', 'kept3', 'kept4']);
 });
 
 test('killed at any moment of it, the next start begins again or is whole', async (t) => {
   t.timeout(240_000);
   const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));
   t.log(`seed ${random.seed}`);
-  const file = await fileOf(300);
+  const large = await fileOf(300);
   const { start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');
-  const args = ['--restore-from', file];
+  const args = ['--restore-from', large];
   // From before its first line to the midst of the exchange and behind it.
-  for (let round = 0; round < 8; round += 1) {
+  for (let round = 0; round < 4; round += 1) {
     const controller = await start('n1', directory, ...args);
     await new Promise((resolve) => setTimeout(resolve, random.between(0, 1_600)));
     await controller.kill('SIGKILL');

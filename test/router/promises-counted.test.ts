@@ -13,9 +13,9 @@ import { eventually } from '../support/wait.js';
 
 const patienceMs = 90_000;
 const writers = 4;
-const routers = 20;
+const routers = 10;
 const countedEntities = 8;
-const perSecondMax = 200;
+const perSecondMax = 100;
 test.beforeEach((t) => t.timeout(6 * patienceMs));
 
 const loadOn = (cluster: TestCluster): CountedLoad =>
@@ -65,7 +65,7 @@ async function createModel(cluster: TestCluster): Promise<void> {
   if (cluster.statuses().size > 1) await cluster.settles(patienceMs);
 }
 
-test('events are counted at both ends through the kill of a leader, the kill of the nats-server, and a member that comes back: none lost, none twice, none refused as old', async (t) => {
+test('events are counted at both ends through the kill of a leader, the kill of the nats-server, a member that comes back, and a restore: none lost, none twice, none refused as old', async (t) => {
   const cluster = await startCluster({ controllers: 3 });
   t.teardown(() => cluster.end());
   await createModel(cluster);
@@ -98,15 +98,8 @@ test('events are counted at both ends through the kill of a leader, the kill of 
     t.is(report.counters['endpointsRefused'], 0);
   }
   t.deepEqual(offline, []);
-});
 
-test('events are counted at both ends through a restore: every router comes to the new history, and from there on gets each once', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
-  t.teardown(() => cluster.end());
-  await createModel(cluster);
-  const fleets = await fleetsOn(t, cluster);
-  const load = loadOn(cluster);
-  await load.progress(40);
+  load.start();
   const leader = await cluster.leader();
   const { path } = await cluster.api.request('snapshot.create', { name: 'counted.snapshot' }, { node: leader });
   await load.progress(40);

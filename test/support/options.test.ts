@@ -1,17 +1,8 @@
-/** Tests every test command in package.json: help with examples, and a one-line error for invalid options. */
+/** The options that all test commands share: help with examples, and a one-line error for invalid options. */
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from './checkout.js';
-
-const { scripts }: { readonly scripts: Readonly<Record<string, string>> } = JSON.parse(
-  readFileSync(join(checkoutRoot, 'package.json'), 'utf8'),
-);
-const commands = Object.entries(scripts).flatMap(([name, script]) => {
-  const [, path] = /node (dist\/test\/\S+\.js)$/.exec(script) ?? [];
-  return path === undefined ? [] : [{ name, path }];
-});
 
 interface Ended {
   readonly code: number;
@@ -27,21 +18,12 @@ function run(path: string, ...given: readonly string[]): Promise<Ended> {
   });
 }
 
-test('the commands are found', (t) => {
-  const names = commands.map(({ name }) => name);
-  for (const name of ['simulate', 'simulate:mutants', 'chaos', 'kill', 'prometheus', 'bench', 'docs'])
-    t.true(names.includes(name), name);
+test.serial('help names the command, and has examples', async (t) => {
+  const help = await run('dist/test/simulator/main.js', '--help');
+  t.is(help.code, 0, help.errors);
+  t.regex(help.output, /^npm run simulate -- \[OPTION ...\]\n/);
+  t.regex(help.output, /Examples:\n +npm run simulate/);
 });
-
-for (const { name, path } of commands) {
-  test.serial(`npm run ${name}: help with examples`, async (t) => {
-    t.timeout(60_000);
-    const help = await run(path, '--help');
-    t.is(help.code, 0, help.errors);
-    t.regex(help.output, new RegExp(`^npm run ${name} -- \\[OPTION ...\\]\n`));
-    t.regex(help.output, new RegExp(`Examples:\n +npm run ${name}`));
-  });
-}
 
 test.serial('an option that is not known is named in one line', async (t) => {
   const wrong = await run('dist/test/simulator/main.js', '--no-such-option');

@@ -11,6 +11,8 @@ interface Scenario {
   readonly mayEndEarly?: boolean;
   /** When the dead leader comes back. */
   readonly backAfterMs?: number;
+  /** Whether only the last actions differ from those of another scenario. */
+  readonly onlyTheEnd?: boolean;
   readonly spoil?: (world: World) => void;
 }
 
@@ -28,6 +30,7 @@ const scenarios: readonly Scenario[] = [
   { title: 'join as a learner', parameters: { workflow: 'join', node: 'x', role: 'learner' } },
   {
     title: 'join of one that does not catch up',
+    onlyTheEnd: true,
     parameters: { workflow: 'join', node: 'x', role: 'voter' },
     spoil: (world) => {
       world.controller('x').rate = 0;
@@ -71,6 +74,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'replace by one that does not catch up',
+    onlyTheEnd: true,
     voters: five,
     parameters: { workflow: 'replace', node: 'c', with: 'x', role: 'voter' },
     spoil: (world) => {
@@ -158,8 +162,8 @@ function checkWhole(t: ExecutionContext, world: World, ended: Operation, what: s
     );
 }
 
-function* kills(actions: number): Generator<Kill> {
-  for (const atAction of worthKilling(actions)) {
+function* kills(actions: readonly number[]): Generator<Kill> {
+  for (const atAction of actions) {
     for (const when of ['before', 'after'] as const) {
       for (const inFlight of ['kept', 'lost'] as const) {
         for (const how of ['dies', 'is-deposed', 'comes-back'] as const) yield { atAction, how, when, inFlight };
@@ -169,11 +173,11 @@ function* kills(actions: number): Generator<Kill> {
 }
 
 /** Long waits only repeat their progress: of many actions the first and the last are enough. */
-function worthKilling(total: number): readonly number[] {
-  return Array.from({ length: total }, (_, at) => at + 1).filter((at) => at <= 20 || at > total - 8);
+function worthKilling(total: number, onlyTheEnd = false): readonly number[] {
+  return Array.from({ length: total }, (_, at) => at + 1).filter((at) => (at <= 20 && !onlyTheEnd) || at > total - 8);
 }
 
-for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil } of scenarios) {
+for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil, onlyTheEnd } of scenarios) {
   test(`${title}: whole, at whichever action leadership is lost`, async (t) => {
     t.timeout(180_000);
     const newWorld = () => {
@@ -184,7 +188,7 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil 
     const undisturbed = newWorld();
     const expected = (await undisturbed.run(parameters)).state;
     const counts = { strikes: 0, expected: 0, refused: 0 };
-    for (const kill of kills(undisturbed.actionsTaken.length)) {
+    for (const kill of kills(worthKilling(undisturbed.actionsTaken.length, onlyTheEnd))) {
       const world = newWorld();
       world.kill = { ...kill, backAfterMs };
       const before = world.configuration;
