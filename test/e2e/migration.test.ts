@@ -169,7 +169,7 @@ test.serial(
 
 test.serial('routers that do not understand raft indexes are named, and left behind only when they are', async (t) => {
   t.timeout(300_000);
-  await Promise.all([cluster.stop('n2'), cluster.stop('n3')]);
+
   await cluster.run({ workflow: 'rollback', node: 'n1' });
   const old = await connectRouter({
     cluster: cluster.name,

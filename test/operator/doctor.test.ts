@@ -83,7 +83,7 @@ test('a member that was killed is well, and would start as one', async (t) => {
 
 test('so is one that was stopped, for people too', async (t) => {
   t.deepEqual((await examine(copyOf(stopped))).named('fail'), []);
-  const { code, stdout } = await runQuorate(['doctor', '--data-dir', stopped]);
+  const { code, stdout } = await runQuorate(['doctor', '--data-dir', copyOf(stopped)]);
   t.is(code, 0);
   t.regex(stdout, /✔ It would start as a member/);
   t.regex(stdout, /nothing is wrong\n$/);
