@@ -120,15 +120,19 @@ export function isServiceInbox(subjects: Subjects, reply: string | undefined): r
 
 /** The token at `position` of a subject, counted from the cluster's root (0 is the first after `quorate.<cluster>.`). */
 export function subjectToken(subject: string, position: number): string {
-  return subject.split('.')[position + 2] ?? '';
+  const rest = subjectRest(subject, position);
+  const end = rest.indexOf('.');
+  return end === -1 ? rest : rest.slice(0, end);
 }
 
 /** The rest of a subject from `position` on, counted as in {@link subjectToken}. */
 export function subjectRest(subject: string, position: number): string {
-  return subject
-    .split('.')
-    .slice(position + 2)
-    .join('.');
+  let start = 0;
+  for (let skipped = 0; skipped < position + 2; skipped += 1) {
+    start = subject.indexOf('.', start) + 1;
+    if (start === 0) return '';
+  }
+  return subject.slice(start);
 }
 
 function token(text: string): string {

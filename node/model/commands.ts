@@ -7,7 +7,7 @@
  * that all members understand it (`gates.ts`); this holds for `gate.raise` itself, too. A member that reads an unknown
  * command must stop: if it skipped the command, its model would silently differ from the others' for ever.
  */
-import { decode, Encoder } from '@msgpack/msgpack';
+import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/errors.js';
 import { featureGates } from '../../messaging/feature-gates.js';
 import type { Timeline } from '../../messaging/position.js';
@@ -127,6 +127,7 @@ export class UnappliableEntry extends QuorateError {
 }
 
 const encoder = new Encoder({ ignoreUndefined: true });
+const decoder = new Decoder();
 
 /** The data of the log entry that carries this command. */
 export function encodeCommand(command: Command): Uint8Array {
@@ -212,7 +213,7 @@ export function decodeCommand(data: Uint8Array, formatMax: number = supportedVer
 
 function decodeArray(data: Uint8Array): unknown[] {
   try {
-    const decoded = decode(data);
+    const decoded = decoder.decode(data);
     if (Array.isArray(decoded)) return decoded;
   } catch (error) {
     throw new UnappliableEntry('undecodable', 'the entry is not valid MessagePack', { cause: error });

@@ -63,7 +63,7 @@ export function noteSpeaker(s: MemberState, message: Message): boolean {
 function remember(s: MemberState, past: KnownPast): void {
   const known = s.pasts.get(past.id) ?? nothingOf(past.id);
   const life = Math.max(past.life, known.life);
-  const promising = [past, known].flatMap((each) => (each.isSilent ? [each.before] : [each.life, each.before]));
+  const promising = [lastPromising(past), past.before, lastPromising(known), known.before];
   const before = Math.max(0, ...promising.filter((each) => each < life));
   const isSilent = promising.includes(life) ? undefined : true;
   const isNews = life !== known.life || before !== known.before || isSilent !== known.isSilent || isLater(past, known);

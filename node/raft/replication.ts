@@ -80,6 +80,14 @@ function lacksCommit(s: MemberState, progress: Progress): boolean {
   return progress.commitSent < Math.min(s.log.commit, progress.next - 1);
 }
 
+/**
+ * Only the first append of each notice period carries a newer commit index, so that followers apply in batches. A change of
+ * membership always travels with the present one, because `proposeConfChange` relies on that.
+ */
+function mayCommitWait({ lead, limits }: MemberState, progress: Progress): boolean {
+  return limits.commitNoticeTicks > 0 && progress.appendsSent > 0 && progress.commitSent >= (lead?.eagerThrough ?? 0);
+}
+
 /** Sends one append, possibly without entries. Returns false if the member needs a snapshot instead. */
 function sendAppend(s: MemberState, id: NodeId, progress: Progress): boolean {
   const prevIndex = progress.next - 1;
@@ -91,7 +99,7 @@ function sendAppend(s: MemberState, id: NodeId, progress: Progress): boolean {
     offerSnapshot(s, id, progress);
     return false;
   }
-  const commit = s.log.commit;
+  const commit = entries.length > 0 && mayCommitWait(s, progress) ? progress.commitSent : s.log.commit;
   s.send({ type: 'append', to: id, prevIndex, prevTerm, entries, commit });
   const last = prevIndex + entries.length;
   let bytes = 0;
@@ -234,8 +242,8 @@ export function tickReplication(s: MemberState, lead: LeaderState): void {
 }
 
 /**
- * Each append tells the commit index, too. While they follow each other closely, the next one comes sooner than a notice would
- * be applied, so only members with fewer than two since the last look get one.
+ * Begins a notice period. While appends follow each other closely, the next one tells the commit index sooner than a notice
+ * would be applied, so only members with fewer than two appends in the last period get one.
  */
 function noteNotices(s: MemberState, lead: LeaderState): void {
   lead.noticeElapsed = 0;

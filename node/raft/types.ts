@@ -489,10 +489,8 @@ export interface RaftLimits {
   /** Without a leader, an election starts after this many ticks up to (not including) twice as many. */
   readonly electionTimeoutTicks: number;
   /**
-   * How often the leader looks whether followers must be told of a new commit index; after a series of appends, the second
-   * look tells them. 0: they are told at once. More ticks save a message and its answer
-   * for each commit when there is nothing else to send; the next append carries the commit index in any case. Forwarded
-   * proposals and changes of membership never wait.
+   * Ticks between two notices of a new commit index to a follower; 0: at once. More ticks save a message for each commit, and
+   * let followers apply in batches. Forwarded proposals and changes of membership never wait.
    */
   readonly commitNoticeTicks: number;
   /** Data in one append message. At least one entry is always sent. */

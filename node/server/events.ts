@@ -160,7 +160,8 @@ export class EventPublisher {
     if (connection.isClosed() || connection.isDraining()) return;
     const subject = subjects.event(eventSubjectType(event));
     try {
-      connection.publish(subject, text);
+      // Buffers share a pool, whereas the library would allocate memory for each text.
+      connection.publish(subject, Buffer.from(text));
     } catch (error) {
       // The event exceeds `max_payload`. Readers of the next event notice the gap and ask for the change, which is in the
       // journal.

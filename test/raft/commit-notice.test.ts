@@ -22,7 +22,7 @@ test('without a delay, each commit is told at once', (t) => {
   for (const id of members) t.is(cluster.status(id).commit, cluster.status('a').lastIndex);
 });
 
-test('with a delay, the next append carries it, and otherwise a tick does', (t) => {
+test('with a delay, the first append after a tick carries it, and otherwise a tick does', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.propose('a', 'x');
   cluster.settle();
@@ -31,15 +31,18 @@ test('with a delay, the next append carries it, and otherwise a tick does', (t) 
   t.is(cluster.status('b').commit, first - 1, 'the followers were not told yet');
   cluster.propose('a', 'y');
   cluster.settle();
-  t.is(cluster.status('b').commit, first, 'the next append told them');
+  t.is(cluster.status('b').commit, first - 1, 'appends within one tick are applied together');
   t.is(appendsWithoutEntries(cluster), 0);
   // Two appends within one tick: the next entry is expected before a notice would help.
   cluster.raft('a').tick();
   cluster.settle();
   t.is(appendsWithoutEntries(cluster), 0);
+  cluster.propose('a', 'z');
+  cluster.settle();
+  t.is(cluster.status('b').commit, first + 1);
   cluster.raft('a').tick();
   cluster.settle();
-  for (const id of members) t.is(cluster.status(id).commit, first + 1);
+  for (const id of members) t.is(cluster.status(id).commit, first + 2);
 });
 
 test('with a delay, a single entry is followed by a notice at the next tick, and then by silence', (t) => {
@@ -69,4 +72,15 @@ test('a change of membership is told at once', (t) => {
   cluster.raft('a').proposeConfChange({ changes: [{ type: 'addLearner', id: 'd' }], transition: 'auto' });
   cluster.settle();
   t.deepEqual(cluster.status('b').configuration.learners, ['d']);
+});
+
+test('a change of membership travels with the present commit index, also within a tick', (t) => {
+  const cluster = clusterWithNotices(1);
+  cluster.propose('a', 'x');
+  cluster.settle();
+  const { commit } = cluster.status('a');
+  cluster.sent.length = 0;
+  cluster.raft('a').proposeConfChange({ changes: [{ type: 'addLearner', id: 'd' }], transition: 'auto' });
+  cluster.settle();
+  t.like(cluster.sent[0], { type: 'append', commit, entries: [{ type: 'configuration' }] });
 });
