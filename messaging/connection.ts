@@ -59,6 +59,8 @@ export interface ConnectionOptions {
    * 1,000.
    */
   readonly provenEveryMs?: number;
+  /** A longer wait for these answers, up to 8 s, where the server may be busy. Asked whenever an answer is late. */
+  readonly patienceMs?: () => number;
   /** The connection does not hear its own messages. Then the server also says when nobody else does. */
   readonly noEcho?: boolean;
   /** Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS. */
@@ -78,7 +80,7 @@ const refusalsMax = 2;
 export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
   try {
     const connection = await connectAs(options);
-    void watchOver(connection, options.provenEveryMs ?? provenEveryMs);
+    void watchOver(connection, options.provenEveryMs ?? provenEveryMs, options.patienceMs);
     return connection;
   } catch (error) {
     throw asConnectionError(error, options.servers);

@@ -15,11 +15,16 @@ const remembered = 0.95;
 /** Waits consist of pauses of this length, so that time during which this process was suspended hardly counts. */
 const turnMs = 100;
 
-/** Runs until the connection is closed. `everyMs`: pause between two round trips. */
-export async function watchOver(connection: NatsConnection, everyMs: number): Promise<void> {
+/** Runs until the connection is closed. `everyMs`: pause between two round trips. `wishedMs`: the caller's patience. */
+export async function watchOver(
+  connection: NatsConnection,
+  everyMs: number,
+  wishedMs = (): number => 0,
+): Promise<void> {
   let slowestMs = 0;
   while (!connection.isClosed()) {
-    const patienceMs = Math.min(patienceMaxMs, Math.max(patienceMinMs, slowestMs * patienceFactor));
+    const patienceMs = (): number =>
+      Math.min(patienceMaxMs, Math.max(patienceMinMs, wishedMs(), slowestMs * patienceFactor));
     const tookMs = await roundTrip(connection, patienceMs);
     if (tookMs !== null) {
       slowestMs = Math.max(tookMs, slowestMs * remembered);
@@ -27,14 +32,14 @@ export async function watchOver(connection: NatsConnection, everyMs: number): Pr
       continue;
     }
     // Give the next connection twice the time: on a slow network, reconnecting again and again would do more harm than waiting.
-    slowestMs = (patienceMs * 2) / patienceFactor;
+    slowestMs = (patienceMs() * 2) / patienceFactor;
     // The library destroys the socket at once, with any unsent data.
     await connection.reconnect().catch(() => undefined);
   }
 }
 
 /** Duration of the round trip; null if no answer came in time. */
-async function roundTrip(connection: NatsConnection, patienceMs: number): Promise<number | null> {
+async function roundTrip(connection: NatsConnection, patienceMs: () => number): Promise<number | null> {
   let isOver = false;
   const over = (): void => {
     isOver = true;
@@ -42,7 +47,8 @@ async function roundTrip(connection: NatsConnection, patienceMs: number): Promis
   // `rtt` fails while there is no connection; the library is then reconnecting.
   const answer = connection.rtt().then(over, over);
   let waitedMs = 0;
-  for (; !isOver && waitedMs < patienceMs; waitedMs += turnMs) await Promise.race([answer, pause(turnMs)]);
+  for (; !isOver && (waitedMs < patienceMinMs || waitedMs < patienceMs()); waitedMs += turnMs)
+    await Promise.race([answer, pause(turnMs)]);
   return isOver ? waitedMs - turnMs : null;
 }
 

@@ -46,10 +46,11 @@ export const routerLimits = {
   connectWaitMinMs: 250,
   connectWaitMaxMs: 5_000,
   /**
-   * Interval of the round trips that prove the connection to NATS. Each costs the server as much as an event, and there may be
-   * tens of thousands of routers.
+   * Interval of the round trips that prove the connection to NATS, and the wait for each answer. A round trip costs the server
+   * as much as an event. A server that sends a burst of events to thousands of routers answers seconds late, and if they all
+   * reconnected then, it would have more to do than before.
    */
-  provenEveryMs: 3_000,
+  provenEveryMs: 5_000,
   /** If no NATS server answers for this long and the router has learned other addresses, it makes a new connection with those. */
   reconnectPatienceMs: 1_000,
   heartbeatMinMs: 50,

@@ -127,6 +127,7 @@ export class RouterLink {
         name: `quorate-router-${router}`,
         inbox: this.#subjects.inbox('router', router),
         provenEveryMs: limits.provenEveryMs,
+        patienceMs: () => limits.provenEveryMs,
       });
       if (this.#closed) return await connection.close();
       this.#attempt = 0;

@@ -10,7 +10,7 @@ import type { Member } from '../cluster/member.js';
 import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
 import { SenderLimits } from './limits/senders.js';
 import type { LocalReplica } from './local-replica.js';
-import type { ControllerFacts } from './observe/index.js';
+import type { ConnectionName, ControllerFacts } from './observe/index.js';
 import { Parts } from './parts.js';
 import { answerPeer } from './peers.js';
 import type { Services } from './services.js';
@@ -187,11 +187,16 @@ export class Controller {
   }
 
   /** Called when a connection to NATS is back after an interruption. */
-  connectionRestored(): void {
+  connectionRestored(name: ConnectionName): void {
+    if (name === 'service') this.#services.connectionRestored();
     this.#parts.history.connectionRestored();
     this.#watches.payload.look();
     this.#replica.member?.connectionRestored();
     this.#status.changed();
+  }
+
+  get routersOnline(): number {
+    return this.#services.routers?.presence().online ?? 0;
   }
 
   // ---------------------------------------------------------------------------------------------------------- beginnings

@@ -49,6 +49,8 @@ export class EventPublisher {
   #count = 0;
   /** Highest index of a model change that this or, as far as it was heard, an earlier leader has published. */
   publishedIndex = 0;
+  /** Highest index whose event is known to have reached the NATS server. */
+  #arrivedIndex = 0;
 
   constructor(options: EventPublisherOptions) {
     this.#options = options;
@@ -77,7 +79,9 @@ export class EventPublisher {
       });
     let subscription = hearNext();
     const stop = clock.every(hearEveryMs, () => {
-      if (subscription.isClosed() && !connection.isClosed() && !connection.isDraining()) subscription = hearNext();
+      if (connection.isClosed() || connection.isDraining()) return;
+      if (subscription.isClosed()) subscription = hearNext();
+      if (this.#arrivedIndex < this.publishedIndex) this.#confirm().catch(() => undefined);
     });
     return () => {
       stop();
@@ -85,14 +89,28 @@ export class EventPublisher {
     };
   }
 
+  /** The server answers a ping after it has read all earlier events. Rejects if the connection breaks. */
+  async #confirm(): Promise<void> {
+    const index = this.publishedIndex;
+    await this.#options.connection.flush();
+    // A new history may have begun meanwhile, at a lower index.
+    this.heardPublished(Math.min(index, this.publishedIndex));
+  }
+
   /** The index that the leader reports in its status. */
   heardPublished(index: number): void {
-    if (index > this.publishedIndex) this.publishedIndex = index;
+    this.#arrivedIndex = Math.max(this.#arrivedIndex, index);
+    this.publishedIndex = Math.max(this.publishedIndex, index);
+  }
+
+  /** A connection that breaks loses the events under way, so they count as unpublished again. */
+  connectionRestored(): void {
+    this.publishedIndex = this.#arrivedIndex;
   }
 
   /** Sets the published index after a snapshot of another history, because earlier indexes mean nothing in it. */
   restart(index: number): void {
-    this.publishedIndex = index;
+    this.publishedIndex = this.#arrivedIndex = index;
   }
 
   cluster(eventType: string, fields: Partial<Omit<ClusterEvent, MadeHere | 'eventType'>> = {}): void {

@@ -95,6 +95,12 @@ export class Services {
     return this.#leading;
   }
 
+  /** Publishes again the changes whose events were lost with the connection. */
+  connectionRestored(): void {
+    this.#common.events.connectionRestored();
+    if (this.#leading) this.#duties?.publishChanges();
+  }
+
   start(): void {
     const { config, connections, clock, log, storage, subjects, protocol, transport, events, state } = this.#common;
     const { watches, snapshotServer, restoreFiles, api } = this.#sources;

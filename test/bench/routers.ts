@@ -257,9 +257,12 @@ async function leaderKill({ cluster, load, someEvents }: LoadedBench): Promise<F
   return {};
 }
 
-/** A new leader compares the contents of all routers before it shows them as in sync. */
+/** A leader that started later than its routers compares their contents before it shows them as in sync. */
 async function comparison({ cluster }: Bench): Promise<Figures> {
-  await cluster.transfer();
+  const [next = ''] = await cluster.followers();
+  await cluster.restart(next);
+  await cluster.settles(patienceMs);
+  await cluster.transfer(next);
   const asked = ['routers', '--json', '--cluster', cluster.name, '--nats', cluster.natsUrl];
   await eventually(async () => JSON.parse((await runQuorate(asked)).stdout).inSync === routers, {
     what: 'all routers to be in sync',
@@ -391,7 +394,7 @@ async function main(): Promise<void> {
   });
   await measured('the list of routers', bench, () => listing(bench));
   await measured(`${given.rounds} events, one at a time`, bench, () => fanOut(bench));
-  await measured('a new leader shows all routers as in sync', bench, () => comparison(bench));
+  await measured('a restarted controller leads, and shows all routers as in sync', bench, () => comparison(bench));
   const { followed } = await measured(`events at full speed, ${writers} writers`, bench, () => atFullSpeed(bench));
   await faults(bench, Math.max(1, followed * Number(given['load-share'])));
   const { counters } = await fleet.report();

@@ -18,6 +18,8 @@ export type LaneFault =
 export interface LaneProxy {
   readonly port: number;
   break(fault: LaneFault, isHit: (name: string) => boolean): void;
+  /** Open connections still receive, but lose all that they send. New connections work. */
+  mute(isHit: (name: string) => boolean): void;
   mend(): void;
   close(): Promise<void>;
 }
@@ -27,6 +29,7 @@ interface Pair {
   readonly far: Socket;
   name: string;
   isHalfOpen: boolean;
+  isMuted?: boolean;
 }
 
 const slowChunkBytes = 4 * 1024;
@@ -45,6 +48,7 @@ export async function startLaneProxy(targetPort: number): Promise<LaneProxy> {
   async function carry(pair: Pair, from: Socket, to: Socket): Promise<void> {
     try {
       for await (const read of from) {
+        if (from === pair.near && pair.isMuted) continue;
         const chunk = read as Buffer;
         if (from === pair.near && pair.name === '')
           pair.name = /"name":"([^"]*)"/.exec(chunk.toString('latin1'))?.[1] ?? '';
@@ -105,6 +109,9 @@ export async function startLaneProxy(targetPort: number): Promise<LaneProxy> {
         if (fault === 'cut') end(pair);
         if (fault === 'half-open') pair.isHalfOpen = true;
       }
+    },
+    mute(isHit) {
+      for (const pair of pairs) pair.isMuted = isHit(pair.name);
     },
     mend,
     async close() {

@@ -24,3 +24,24 @@ test('a half-open connection is made anew, with its subscriptions, and a full so
   t.is(await eventually(echo, { what: 'an echo on a new connection', timeoutMs: 30_000 }), 'hello');
   t.false(connection.isClosed());
 });
+
+test('a patient connection outlasts a silence in which another is made anew', async (t) => {
+  const nats = await startNatsServer();
+  const options = { servers: [nats.url], name: 'watched', provenEveryMs: 50 };
+  let askedWhileLate = 0;
+  const patienceMs = (): number => {
+    askedWhileLate += 1;
+    return 8_000;
+  };
+  const [hasty, patient] = await Promise.all([openConnection(options), openConnection({ ...options, patienceMs })]);
+  t.teardown(() => Promise.all([hasty.close(), patient.close()]));
+  const [hastyId, patientId] = [hasty.info?.client_id, patient.info?.client_id];
+  const statuses = hasty.status();
+  nats.pause();
+  for await (const { type } of statuses) if (type === 'disconnect') break;
+  await eventually(() => askedWhileLate > 3, { what: 'the patient connection to go on waiting' });
+  nats.resume();
+  await eventually(() => hasty.info?.client_id !== hastyId, { what: 'a new connection' });
+  await patient.flush();
+  t.is(patient.info?.client_id, patientId);
+});

@@ -1,11 +1,14 @@
-/** How a follower learns how far the leader has published the changes of the model. */
+/** How members know which changes of the model were published. */
 import test from 'ava';
 import { openConnection, subjectsOf } from '../../messaging/index.js';
 import { systemClock } from '../../node/cluster/clock.js';
 import type { ChangeRow } from '../../node/model/store.js';
 import { EventPublisher } from '../../node/server/events.js';
 import { createLog } from '../../node/server/log/index.js';
+import { startLaneProxy } from '../chaos/lane-proxy.js';
+import { startCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
+import { eventually } from '../support/wait.js';
 
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 0 } as const;
 
@@ -44,4 +47,22 @@ test('a follower reads one event in each interval, and so knows how far events w
   await publish(4, 5);
   t.is(follower.publishedIndex, 4);
   stop();
+});
+
+test('an event that is lost with the connection of the leader is published again', async (t) => {
+  const nats = await startNatsServer();
+  const proxy = await startLaneProxy(nats.port);
+  const cluster = await startCluster({
+    controllers: 1,
+    natsUrl: nats.url,
+    natsUrlOf: () => `nats://127.0.0.1:${proxy.port}`,
+  });
+  t.teardown(() => cluster.end());
+  const heard: (string | undefined)[] = [];
+  cluster.api.watchEvents((event) => {
+    if (event.namespace === 'entityChange') heard.push(event.finalState?.name);
+  });
+  proxy.mute((name) => name.endsWith('service'));
+  await cluster.api.request('model.create', { kind: 'service', name: 'last' }, { timeoutMs: 30_000 });
+  t.is(await eventually(() => heard[0], { what: 'the event' }), 'last');
 });

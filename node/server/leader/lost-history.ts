@@ -123,7 +123,8 @@ export class LostHistory {
 
   #isComparisonDue(now: number): boolean {
     if (now - this.#comparedAtMs >= compareEveryMs) this.#comparedAtMs = now;
-    return now - this.#comparedAtMs <= compareForMs;
+    if (now - this.#comparedAtMs > compareForMs) return false;
+    return this.#claims().some(({ id, position }) => this.#arrival.verdictOf(id, position.timeline.id) !== 'same');
   }
 
   async #compare(): Promise<void> {

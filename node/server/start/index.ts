@@ -46,6 +46,11 @@ export interface RunningController {
  * an election.
  */
 const provenEveryMs = 250;
+/**
+ * The NATS server hands each event to every router before it reads on, so a round trip behind a burst of events takes seconds
+ * with thousands of routers. The connection that carries events waits this long for each of them.
+ */
+const patiencePerRouterMs = 1;
 const drainMaxMs = 2_000;
 
 /** Everything that the steps of a start share. */
@@ -172,7 +177,8 @@ async function start(
   const { min, max } = config.protocol ?? supportedVersions;
   if (max < supportedVersions.max)
     log.warn('older-protocol', 'acts as an older version', { protocol: { min, max }, because: protocolMaxVariable });
-  const connections = await connectAll(config, log, observer);
+  let routersOnline = (): number => 0;
+  const connections = await connectAll(config, log, observer, () => routersOnline());
   let settle: { resolve: () => void; reject: (error: unknown) => void } | undefined;
   const closed = new Promise<void>((resolve, reject) => {
     settle = { resolve, reject };
@@ -204,6 +210,7 @@ async function start(
         .finally(() => settle?.reject(error));
     },
   });
+  routersOnline = () => controller.routersOnline;
   // Catches errors that no caller waits for, such as damage found by a timer that read the model.
   const onUncaught = (error: unknown): void => controller.failed(error);
   process.on('uncaughtException', onUncaught);
@@ -252,10 +259,16 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
   });
 }
 
-async function connectAll(config: ControllerConfig, log: Log, observer: Observer): Promise<Connections> {
+async function connectAll(
+  config: ControllerConfig,
+  log: Log,
+  observer: Observer,
+  routersOnline: () => number,
+): Promise<Connections> {
   const connect = async (purpose: ConnectionName): Promise<NatsConnection> => {
     const options = { ...connectionOptions(config, purpose), noEcho: purpose === 'control' };
-    const connection = await openConnection({ ...options, waitForServer: true, provenEveryMs });
+    const patienceMs = (): number => (purpose === 'service' ? routersOnline() * patiencePerRouterMs : 0);
+    const connection = await openConnection({ ...options, waitForServer: true, provenEveryMs, patienceMs });
     observer.connected(purpose, true);
     return connection;
   };
@@ -299,7 +312,7 @@ async function watch(
     if (status.type === NatsEvents.Reconnect) {
       observer.connected(name, true);
       log.infoOften('connected to NATS again', { server: status.server });
-      controller.connectionRestored();
+      controller.connectionRestored(name);
     }
     if (status.type === NatsEvents.Error) {
       const denied = denialOf(status.error);
