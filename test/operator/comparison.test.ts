@@ -1,4 +1,6 @@
 /** The comparison of models: where it asks members to hash, whom it believes; and the hash at exactly one moment. */
+
+import { getPriority } from 'node:os';
 import test from 'ava';
 import { type ApiClient, compareModels, minorityOf, QuorateError } from '../../messaging/index.js';
 import { modelHashes } from '../../node/model/hash.js';
@@ -152,6 +154,7 @@ test('the hash is of the moment in which it was begun, whatever is written after
   const storage = openStorage({ ...about, directory: temporaryDirectory() });
   await begin(storage);
   write(storage, 500);
+  const priority = getPriority();
   const { expected, result } = await begun(storage, async () => {
     const prepared = await storage.prepareHash();
     // Gathered, and not yet in the file.
@@ -162,6 +165,7 @@ test('the hash is of the moment in which it was begun, whatever is written after
   storage.model.commit();
   t.deepEqual(await result, expected);
   t.not(modelHashes(storage.model).sha256, (await result).sha256);
+  t.is(getPriority(), priority, 'only the hashing thread gives way');
   storage.close();
 });
 

@@ -1,4 +1,6 @@
 /** The hashing thread: opens the model, waits for the signal to begin, and hashes the model. See `hash-model.ts`. */
+
+import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { modelHashes } from '../../model/hash.js';
@@ -24,9 +26,20 @@ function hash(): ModelHash {
     Atomics.notify(shared, cell.begun);
     if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It began too late.');
     if (meta === undefined) throw new QuorateError('not-a-member');
+    giveWay();
     return { position: meta.position, ...modelHashes(model) };
   } finally {
     database.close();
+  }
+}
+
+/** Lets writes go first when processors are short. Only Linux sets the priority of a single thread. */
+function giveWay(): void {
+  if (process.platform !== 'linux') return;
+  try {
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  } catch {
+    // A sandbox may forbid the call; the hash is needed all the same.
   }
 }
 
