@@ -114,9 +114,9 @@ test.serial('leadership, membership and quorum are told under their names', asyn
   await cluster.startBlank('n4');
   await cluster.join('n4');
   for (const type of ['member.added', 'member.promoted', 'members.changed']) await told(type);
-  await cluster.api.request('snapshot.create', {}, { node: 'n4' });
+  const made = await Promise.all([1, 2, 3].map(() => cluster.api.request('snapshot.create', {}, { node: 'n4' })));
+  t.is(new Set(made.map(({ path }) => path)).size, 3, 'snapshots of one moment have their own files');
   await told('snapshot.taken');
   await cluster.remove('n4');
   await told('member.removed');
-  t.pass();
 });

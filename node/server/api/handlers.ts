@@ -93,6 +93,14 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     return (await Promise.all(folders.map(listSnapshots))).flat();
   }
 
+  let lastNamedAt = 0;
+
+  /** Names a snapshot by the time; two requests in one millisecond get different names. */
+  function nextSnapshotName(): string {
+    lastNamedAt = Math.max(clock.now(), lastNamedAt + 1);
+    return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
+  }
+
   const repeats = new Repeats();
   const hashes = new ModelHashes({ storage, clock, replica });
 
@@ -230,7 +238,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'snapshot.create': ({ name }, { requestId }) =>
       repeats.once('snapshot.create', requestId, async () => {
         position();
-        const fileName = name ?? `${new Date(clock.now()).toISOString().replace(/[:.]/g, '-')}.snapshot`;
+        const fileName = name ?? nextSnapshotName();
         const file = await storage.createSnapshot(join(sources.backupDirectory, fileName));
         sources.onSnapshot(file.manifest.meta.position);
         return {
