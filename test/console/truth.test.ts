@@ -1,5 +1,6 @@
 /** Screens show only facts that were heard, and give the age of outdated ones. */
 import test from 'ava';
+import { routerBehind } from '../../console/state/lists/columns.js';
 import type { Message } from '../../console/state/messages.js';
 import type { State } from '../../console/state/state.js';
 import {
@@ -9,6 +10,7 @@ import {
   healthyState,
   keys,
   progressOf,
+  routerOf,
   runningJoin,
   services,
   startAt,
@@ -103,4 +105,10 @@ test('the backups of a controller that is silent are what it said last, and noth
   t.regex(rowOf(frameOf(backups), 'n1 '), /● verified .* 31 min /);
   const silent = stateAfter(backups, tick(backups.now + 20_000));
   t.regex(rowOf(frameOf(silent), 'n1 '), /● was verified .* - +60 min /);
+});
+
+test('a router that holds other contents has no distance to the newest change', (t) => {
+  const router = routerOf('edge', { inSync: false, position: at(7) });
+  t.is(routerBehind(router, at(9)), 2);
+  t.is(routerBehind({ ...router, contents: 'differs' }, at(9)), null);
 });

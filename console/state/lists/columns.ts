@@ -212,6 +212,7 @@ export function newestChange(state: ClusterFacts): Position | null {
 /** Number of log entries between a router and the newest change to the model; null if the positions are not comparable. */
 export function routerBehind(router: RouterView, newest: Position | null): number | null {
   if (router.inSync) return 0;
+  if (router.contents === 'differs') return null;
   if (router.position === null || newest === null || !comparable(router.position, newest)) return null;
   return Math.max(0, newest.index - router.position.index);
 }
