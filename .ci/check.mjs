@@ -1,4 +1,4 @@
-// `npm run check`: format and lint (Biome), types (tsc), import directions. Runs all three and fails if any of them does.
+// `npm run check`: format and lint (Biome), and import directions. The build before it has checked the types.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { root } from './lib/say.mjs';
@@ -9,7 +9,7 @@ const checks = [
     name: 'format and lint',
     args: [script('@biomejs/biome/bin/biome'), 'check', '--error-on-warnings', '--no-errors-on-unmatched'],
   },
-  { name: 'types', args: [script('typescript/bin/tsc'), '--noEmit', '--incremental', 'false'] },
+
   { name: 'import directions', args: ['dist/test/architecture/main.js'] },
 ];
 
