@@ -201,8 +201,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'life that promised nothing hides an earlier one',
     file: raft('past'),
-    find: 'each.isSilent ? [each.before] : [each.life, each.before]',
-    replace: '[each.life, each.before]',
+    find: '[lastPromising(past), past.before, lastPromising(known), known.before]',
+    replace: '[past.life, past.before, known.life, known.before]',
     why: 'A member that goes back and starts twice is not told what it has lost.',
     profile: 'core',
   },
