@@ -52,7 +52,6 @@ test.serial('a controller without a quorum still gives the model to a router tha
   t.truthy((await follow('r3')).model.get('service', 's1'));
 
   // The survivor also serves after a restart, although it has heard no leader since.
-  await cluster.kill(survivor);
   await cluster.restart(survivor);
   t.truthy((await follow('r4')).model.get('service', 's1'));
 });
