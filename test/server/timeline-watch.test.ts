@@ -16,7 +16,9 @@ interface Seen {
   readonly pass: (ms: number) => void;
 }
 
-function watching(change: { logTimeline?: Timeline | null; timeline?: Timeline; leads?: boolean } = {}): Seen {
+function watching(
+  change: { logTimeline?: Timeline | null; timeline?: Timeline; leads?: boolean; isLeftBehind?: boolean } = {},
+): Seen {
   let now = 0;
   const clock = { now: () => now, monotonicMs: () => now, after: () => () => undefined, every: () => () => undefined };
   const alarms = new Alarms(clock, () => undefined);
@@ -34,6 +36,7 @@ function watching(change: { logTimeline?: Timeline | null; timeline?: Timeline; 
     timeline: () => change.timeline ?? logTimeline,
     isLeader: () => change.leads ?? true,
     onLeftBehind: (by, timeline) => void leftBehind.push([by, timeline]),
+    isLeftBehind: () => change.isLeftBehind ?? false,
     isRemoved: (node) => node === 'gone',
     tell: (node) => void told.push(node),
   });
@@ -134,4 +137,10 @@ test('a member of our log that was removed is told with each of its statuses, un
   watch.heard({ ...says(one), node: 'gone', state: 'removed' });
   watch.heard(says(one));
   t.deepEqual(told, ['gone']);
+});
+
+test('a controller that was left behind does not pass on the removals of its old log', (t) => {
+  const { watch, told } = watching({ isLeftBehind: true });
+  watch.heard({ ...says(one), node: 'gone' });
+  t.deepEqual(told, []);
 });

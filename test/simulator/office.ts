@@ -70,6 +70,7 @@ export class Office {
       timeline: () => storage.model.meta()?.position.timeline ?? null,
       isLeader: () => controller.role === 'leader',
       onLeftBehind: (by, timeline) => controller.leaveBehind(by, timeline),
+      isLeftBehind: () => controller.isLeftBehind,
       isRemoved: (node) => storage.model.meta()?.configuration.removed.includes(node) === true,
       tell: (to) => transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0 }),
     });

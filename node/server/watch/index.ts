@@ -71,6 +71,7 @@ export class Watches {
       ...{ clock, nodeId, alarms, events, clusterId, isLeader, onLeftBehind },
       logTimeline: () => state.logTimeline(),
       timeline: () => state.timeline(),
+      isLeftBehind: () => state.leftBehind.by !== null,
       isRemoved: (node) => storage.model.meta()?.configuration.removed.includes(node) === true,
       tell: (to) => common.transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0 }),
     });

@@ -26,6 +26,7 @@ export interface TimelineWatchOptions {
   /** Present timeline of the model. */
   readonly timeline: () => Timeline | null;
   readonly isLeader: () => boolean;
+  readonly isLeftBehind: () => boolean;
   /** Called when `by` has a newer log, so that this one was left behind. */
   readonly onLeftBehind: (by: string, logTimeline: Timeline) => void;
   /** Whether the committed configuration has removed it, as applied here. */
@@ -61,6 +62,8 @@ export class TimelineWatch {
     const relation = otherLogOf(held, status.logTimeline);
     if (relation !== undefined && status.logTimeline !== null)
       return this.otherLog(status.node, status.logTimeline, relation, status.state === 'removed');
+    // The model here belongs to the old log, whose removals and timelines do not hold in the new one.
+    if (this.#options.isLeftBehind()) return this.#agrees(status.node);
     // A learner never sends the first message: if it was removed while it was away, it would wait for a leader for ever.
     if (status.state === 'member' && this.#options.isRemoved(status.node)) this.#options.tell(status.node);
     // Timelines in one log follow each other. Two with the same epoch could only come from two leaders at once.
