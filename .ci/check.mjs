@@ -9,7 +9,6 @@ const checks = [
     name: 'format and lint',
     args: [script('@biomejs/biome/bin/biome'), 'check', '--error-on-warnings', '--no-errors-on-unmatched'],
   },
-
   { name: 'import directions', args: ['dist/test/architecture/main.js'] },
 ];
 

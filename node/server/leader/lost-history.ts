@@ -99,6 +99,7 @@ export class LostHistory {
     try {
       const doubts = new Set(this.#claims().map((claim) => this.contentsOf(claim)));
       if ((mayBegin && this.#isComparisonDue(now)) || doubts.has('checking')) await this.#compare();
+      else this.#arrival.end();
       if (!mayBegin || !doubts.has('differs') || this.#witnesses().length === 0) return;
       // A deposed leader may itself be behind the routers without knowing it.
       await barrier();

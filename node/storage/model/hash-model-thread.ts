@@ -1,5 +1,4 @@
 /** The hashing thread: opens the model, waits for the signal to begin, and hashes the model. See `hash-model.ts`. */
-
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
