@@ -15,11 +15,9 @@ test('the packed program answers as the compiled one does', async (t) => {
   const nowhere = ['--nats', 'nats://127.0.0.1:1', '--timeout', '2s'];
   for (const args of [
     ['console'],
-
     ['stauts'],
     ['members', 'join', '--help'],
     ['status', '--json', ...nowhere],
-
     ['man'],
   ]) {
     const [one, other] = await Promise.all(

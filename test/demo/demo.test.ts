@@ -118,7 +118,7 @@ test.serial(
   async (t) => {
     t.timeout(testTimeoutMs);
     const env = environment();
-    const kept = await runQuorate(['demo', '--keep', '--json', '--controllers', '1', '--routers', '1'], {
+    const kept = await runQuorate(['demo', '--keep', '--json', '--controllers', '3', '--routers', '1'], {
       env,
       timeoutMs: startMaxMs,
     });
@@ -128,7 +128,7 @@ test.serial(
     for (const pid of pids) endWithUs(pid);
     t.true(pids.every(isAlive));
     const status = await runQuorate(['status', '--config', ready.configFile], { env });
-    t.regex(status.stdout, /1 of 1 voter/);
+    t.regex(status.stdout, /^● Healthy: 3 of 3 voters/);
     const second = await runQuorate(['demo', '--keep'], { env });
     t.is(second.code, 1);
     t.regex(
@@ -137,7 +137,7 @@ test.serial(
     );
     const stopped = await runQuorate(['demo', '--stop'], { env });
     t.is(stopped.code, 0, stopped.stderr);
-    t.regex(stopped.stdout, /is stopped \(3 processes\)/);
+    t.regex(stopped.stdout, /is stopped \(5 processes\)/);
     await nothingIsLeft(t, pids);
     t.false(existsSync(ready.dataDirectory));
     const again = await runQuorate(['demo', '--stop'], { env });

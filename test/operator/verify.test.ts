@@ -64,7 +64,7 @@ test.serial('also while writes go on, at one position that they came to', async 
   t.timeout(timeoutMs);
   let isWriting = true;
   let written = 0;
-  const writers = Array.from({ length: 1 }, async (_, writer) => {
+  const writers = Array.from({ length: 3 }, async (_, writer) => {
     for (let each = 0; isWriting; each++) {
       await cluster.api.request(
         'model.create',
