@@ -205,3 +205,13 @@ export function storageFull({ quorumHasRoom, progress }: RaftStatus, write: 'ref
 export function isStorageFull(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'storage-full';
 }
+
+/** Writes now, or as soon as the disk has room. For records that a restarted controller would learn again. */
+export function writeWhenRoom(clock: Clock, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!isStorageFull(error)) throw error;
+    clock.after(retryLastMs, () => writeWhenRoom(clock, write));
+  }
+}

@@ -27,7 +27,7 @@ import { Applier } from './applier.js';
 import { Callers } from './callers.js';
 import type { Clock, Scheduler } from './clock.js';
 import type { CompactionPolicy } from './compaction.js';
-import { FullDisk, isStorageFull } from './full-disk.js';
+import { FullDisk, isStorageFull, writeWhenRoom } from './full-disk.js';
 import { LatencyWindow } from './latency.js';
 import { asError } from './refusals.js';
 import type {
@@ -85,8 +85,6 @@ function heardNow({ from, type }: Message, clock: Clock, before: HeardLeader | u
   return { id: from, atMs, handedOverAtMs };
 }
 
-/** After a full disk kept the removal mark from being written, the member tries again after this time. */
-const markAgainMs = 2_000;
 /** Interval between commits of the model to its file. A crash loses at most this much of the model, and the log replays it. */
 const commitModelEveryMs = 500;
 
@@ -462,13 +460,7 @@ export class Member implements Replica {
     this.#callers.settle(ready);
     if (ready.snapshotOffer !== undefined) this.#fetchSnapshot(ready.snapshotOffer.leader, ready.snapshotOffer.index);
     if (ready.supersededBy !== undefined) this.#giveWay(ready.supersededBy);
-    if (ready.removed !== undefined) {
-      this.#markRemoved(ready.removed);
-      // This log receives no more entries, so waiting proposals would never end. Other members know whether they were
-      // committed.
-      this.#callers.fail(new QuorateError('leadership-lost'));
-      this.#options.listener.removed(ready.removed.by);
-    }
+    if (ready.removed !== undefined) this.#onRemoved(ready.removed);
   }
 
   /**
@@ -482,16 +474,14 @@ export class Member implements Replica {
     );
   }
 
-  #markRemoved(removal: NonNullable<Ready['removed']>): void {
-    const { storage, clock } = this.#options;
-    try {
-      storage.raft.markRemoved(removal);
-    } catch (error) {
-      if (!isStorageFull(error)) throw error;
-      // A removed member serves nobody, so the mark can wait until the disk has room; after a restart the member would learn
-      // it again.
-      clock.after(markAgainMs, () => this.#attempt(() => this.#markRemoved(removal)));
-    }
+  #onRemoved(removal: NonNullable<Ready['removed']>): void {
+    const { storage, clock, listener } = this.#options;
+    writeWhenRoom(clock, () => {
+      if (!this.#stopped) storage.raft.markRemoved(removal);
+    });
+    // This log receives no more entries, so waiting proposals would never end. Other members know whether they were committed.
+    this.#callers.fail(new QuorateError('leadership-lost'));
+    listener.removed(removal.by);
   }
 
   #onLeadership(leadership: Leadership): void {

@@ -5,8 +5,8 @@
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import type { Timeline } from '../../messaging/position.js';
 import type { NodeState } from '../../messaging/schemas/status.js';
-import { shellWord } from '../../messaging/shell-word.js';
 import type { Member } from '../cluster/member.js';
+import { dropDamagedTail } from '../storage/log/lost-past.js';
 import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
 import { SenderLimits } from './limits/senders.js';
 import type { LocalReplica } from './local-replica.js';
@@ -27,6 +27,7 @@ import type { ClusterPlan } from './start/founding.js';
 import type { ControllerState } from './state.js';
 import type { StatusPublisher } from './status.js';
 import type { Watches } from './watch/index.js';
+import { reuseOf } from './watch/lost-past.js';
 
 export type Beginning =
   | 'blank'
@@ -85,7 +86,7 @@ export class Controller {
       case 'removed':
         this.#state.now = 'removed';
         // After a recovery elsewhere, the member must not help others with the abandoned log to elect a leader.
-        if (this.#state.leftBehind.by === null) this.#replica.createMember().start();
+        if (!this.#state.isLeftBehind) this.#replica.createMember().start();
         break;
       case 'blank':
         this.#state.now = 'blank';
@@ -163,7 +164,7 @@ export class Controller {
   #liveWithDamage(failure: QuorateError, before: NodeState): void {
     this.#stopMember();
     try {
-      if (before === 'member' && this.#watches.damage.drop(failure)) {
+      if (before === 'member' && dropDamagedTail(this.#common.storage, failure)) {
         this.#common.log.warn('log-damaged', 'a damaged entry was dropped', { found: failure.message });
         return this.#startMember();
       }
@@ -172,7 +173,7 @@ export class Controller {
         error: toQuorateError(error).message,
       });
     }
-    this.#watches.damage.outOfService(failure);
+    this.#watches.lostPast.outOfService(failure);
     this.#status.now();
   }
 
@@ -257,7 +258,7 @@ export class Controller {
       if (toQuorateError(error).code !== 'damaged') throw error;
       return this.failed(error);
     }
-    this.#watches.damage.watchDebt(member);
+    this.#watches.lostPast.watchDebt(member);
     member.start();
     this.#services.start();
   }
@@ -293,7 +294,7 @@ export class Controller {
     this.#common.events.restart(index);
     if (this.#state.now === 'blank') {
       this.#state.now = 'member';
-      if (this.#replica.member !== undefined) this.#watches.damage.watchDebt(this.#replica.member);
+      if (this.#replica.member !== undefined) this.#watches.lostPast.watchDebt(this.#replica.member);
       this.#services.start();
     }
     this.#services.refresh();
@@ -305,35 +306,23 @@ export class Controller {
    */
   #onRemoved(by: string): void {
     if (this.#state.now === 'removed') return;
-    this.#common.log.warn('removed', 'removed from the cluster', {
-      by,
-      remedy: `to use this machine again, under a new id: stop it, then \`quorate reset --data-dir ${shellWord(this.#common.config.dataDirectory)}\``,
-    });
-    this.#services.setLeading(false);
-    this.#state.now = 'removed';
-    // Wait for the next turn of the event loop, because this is called inside a turn of the member.
-    setImmediate(() => {
-      this.#services.stop();
-      this.#status.now();
-    });
+    const { config, log } = this.#common;
+    log.warn('removed', 'removed from the cluster', { by, remedy: reuseOf(config.dataDirectory) });
+    this.#leave();
   }
 
-  /**
-   * After the loss of the quorum, `by` (or a member that followed it) recovered the cluster without this controller. Entries
-   * of this log beyond the recovery are given up.
-   */
+  /** The member stops too, even one that was removed before: it must not help others with the old log to elect a leader. */
   #onLeftBehind(by: string, logTimeline: Timeline): void {
-    if (this.#state.now === 'removed' || this.#state.now === 'stopping') return;
-    const { config, log } = this.#common;
-    this.#state.leftBehind.begin(by, logTimeline);
-    log.warn('left-behind', 'left behind by a recovery', {
-      by,
-      epoch: logTimeline.epoch,
-      remedy: `newer entries of this log are not in the cluster; to use this machine again, under a new id: stop it, then \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\` (a backup is kept)`,
-    });
+    if (this.#state.isLeftBehind || this.#state.now === 'stopping') return;
+    this.#leave();
+    this.#replica.member?.stop();
+    this.#watches.lostPast.leftBehind(by, logTimeline);
+  }
+
+  #leave(): void {
     this.#services.setLeading(false);
     this.#state.now = 'removed';
-    this.#replica.member?.stop();
+    // Wait for the next turn of the event loop, because this may be called inside a turn of the member.
     setImmediate(() => {
       this.#services.stop();
       this.#status.now();

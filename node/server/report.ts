@@ -56,7 +56,7 @@ export class Report {
         httpAddress,
         state: state.now,
         replica: state.hasModel ? replica.current : undefined,
-        log: state.leftBehind.by === null ? replica.current?.status() : undefined,
+        log: state.isLeftBehind ? undefined : replica.current?.status(),
         holdings: watches.holdings,
         publishedIndex: events.publishedIndex,
         routers: services.routers?.presence() ?? { online: 0, known: 0 },

@@ -1,9 +1,8 @@
 /** The state of this controller (blank, member, removed, …), and the cluster and the log that it belongs to. */
 import type { Timeline } from '../../messaging/position.js';
 import type { NodeState } from '../../messaging/schemas/status.js';
-import type { Clock } from '../cluster/clock.js';
+
 import type { Storage } from '../storage/index.js';
-import { LeftBehind } from './watch/left-behind.js';
 
 /** States that are also the error codes with which requests are refused. */
 const absences = ['stopping', 'removed', 'damaged'] as const;
@@ -17,14 +16,18 @@ export class ControllerState {
    * nothing yet.
    */
   preparedFor: string | null = null;
-  /** Whether a recovery elsewhere left this controller's log behind. */
-  readonly leftBehind: LeftBehind;
+
   readonly #storage: Storage;
 
-  constructor({ storage, clock, removed }: { storage: Storage; clock: Clock; removed: boolean }) {
+  constructor({ storage, removed }: { storage: Storage; removed: boolean }) {
     this.now = removed ? 'removed' : 'starting';
-    this.leftBehind = new LeftBehind({ storage, clock });
+
     this.#storage = storage;
+  }
+
+  /** Whether a recovery elsewhere left this controller's log behind. */
+  get isLeftBehind(): boolean {
+    return this.#storage.raft.removedMark()?.leftBehindBy !== undefined;
   }
 
   get hasModel(): boolean {
@@ -47,6 +50,6 @@ export class ControllerState {
 
   /** The newest timeline of the log known here: see `logTimeline` of the status. */
   logTimeline(): Timeline | null {
-    return this.leftBehind.by ?? this.#storage.model.meta()?.logTimeline ?? null;
+    return this.#storage.raft.removedMark()?.leftBehindBy ?? this.#storage.model.meta()?.logTimeline ?? null;
   }
 }

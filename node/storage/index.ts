@@ -138,8 +138,8 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     finishReset(lock);
     raft = new SqliteRaftStore(join(options.directory, raftFileName), { ...options, layOutLog: true });
     const model = openModel(options.directory, raft);
-    dropDamagedTail(raft, model);
-    if (raft.isCopy()) doubtCopy(raft, model);
+    dropDamagedTail({ raft, model });
+    if (raft.isCopy()) doubtCopy({ raft, model });
     raft.noteOrigin();
     return new FileStorage(options, lock, raft, model);
   } catch (error) {

@@ -80,6 +80,9 @@ export interface RaftStore extends LogStore {
   beginAfter(incarnation: number): void;
   pasts(): readonly KnownPast[];
   removedMark(): RemovedMark | null;
+  standalone(): boolean;
+  /** The first entry after `index` that is missing or does not match its checksum. */
+  firstDamagedAfter(index: Index): Index | undefined;
   /**
    * Stores the batch in one transaction and one sync; durable when it returns. A batch with nothing new but the commit index
    * is kept in memory and written with the next one. Throws `storage-full` with nothing stored, and `internal` for any other
@@ -88,7 +91,7 @@ export interface RaftStore extends LogStore {
   persist(batch: PersistBatch): void;
   /** Durable when it returns. Refused with `wrong-cluster` or `wrong-node` where another identity is there already. */
   setIdentity(identity: Identity): void;
-  /** Durable when it returns. */
+  /** Durable when it returns. `removedMark` reports the mark even if this throws `storage-full`. */
   markRemoved(mark: RemovedMark): void;
   /** The debt stored last; the core knows whether it is settled. */
   debt(): LogDebt | null;

@@ -43,13 +43,11 @@ async function leads(cluster: TestCluster, id: string): Promise<void> {
 
 async function becomesRemoved(t: ExecutionContext, cluster: TestCluster, id: string): Promise<void> {
   await cluster.waitUntil(
-    (statuses) => statuses.get(id)?.state === 'removed',
-    `${id} to know that it is removed`,
+    (statuses) => statuses.get(id)?.state === 'removed' && statuses.get(id)?.logTimeline?.epoch === 1_001,
+    `${id} to know that it is left behind`,
     patienceMs,
   );
-  const status = statusOf(cluster, id);
-  t.is(status?.raft, null, `${id} takes part in no log`);
-  t.is(status?.logTimeline?.epoch, 1_001);
+  t.is(statusOf(cluster, id)?.raft, null, `${id} takes part in no log`);
 }
 
 test.serial(
@@ -59,17 +57,18 @@ test.serial(
     const cluster = await startCluster({ controllers: 5, routers: 1 });
     const before = await write(cluster, 'before', 20);
     await cluster.agrees();
-    // n4 and n5 stay, and the leader is among those that are lost.
+    // n4 stays, n5 runs on after its removal, and the leader is among those that are lost.
     if (!['n1', 'n2', 'n3'].includes(await cluster.leader())) await cluster.transfer('n1');
+    await cluster.remove('n5');
     await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
-    await leaderless(cluster, 'n4', 'n5');
+    await leaderless(cluster, 'n4');
 
     const recovered = await cluster.api.request('recovery.begin', {}, { node: 'n4', timeoutMs: 60_000 });
     t.is(recovered.position.timeline.epoch, 1_001);
     t.deepEqual(recovered.removed, ['n1', 'n2', 'n3', 'n5']);
     await leads(cluster, 'n4');
     const after = await write(cluster, 'after', 20);
-    // The other survivor hears of it, and serves no more.
+    // A removed member stops taking part in the old log too.
     await becomesRemoved(t, cluster, 'n5');
 
     // One of the lost comes back alone; then, with the recovered side away, a majority of the old.

@@ -18,8 +18,7 @@ import { unknownDebt } from '../../node/raft/past.js';
 import type { Message, NodeId, Role, Term } from '../../node/raft/types.js';
 import { Alarms } from '../../node/server/alarms.js';
 import type { OperationService } from '../../node/server/operations/index.js';
-import { Damage } from '../../node/server/watch/damage.js';
-import { LeftBehind } from '../../node/server/watch/left-behind.js';
+import { LostPast } from '../../node/server/watch/lost-past.js';
 import { doubtCopy, dropDamagedTail } from '../../node/storage/log/lost-past.js';
 import type { Identity } from '../../node/storage/types.js';
 import { type Random, seededRandom } from '../support/random.js';
@@ -51,8 +50,7 @@ interface Process {
   readonly server: SnapshotServer;
   readonly transport: Transport;
   readonly clock: Clock;
-  readonly leftBehind: LeftBehind;
-  readonly damage: Damage;
+  readonly lostPast: LostPast;
   readonly office: Office | undefined;
 }
 
@@ -149,13 +147,11 @@ export class SimulatedController {
 
   /** The newest that it knows of: as the controller of production says it. */
   get logTimeline(): Timeline | null {
-    return this.#process?.leftBehind.by ?? this.disk.model.meta()?.logTimeline ?? null;
+    return this.#process?.storage.raft.removedMark()?.leftBehindBy ?? this.disk.model.meta()?.logTimeline ?? null;
   }
 
   get isLeftBehind(): boolean {
-    const { disk } = this;
-    const by = this.#process === undefined ? disk.removed?.leftBehindBy : this.#process.leftBehind.by;
-    return (by ?? null) !== null;
+    return (this.#process?.storage.raft.removedMark() ?? this.disk.removed)?.leftBehindBy !== undefined;
   }
 
   get isPaused(): boolean {
@@ -282,8 +278,7 @@ export class SimulatedController {
       },
       every: (intervalMs, call) => this.#tick(number, intervalMs, call),
     };
-    const leftBehind = new LeftBehind({ storage, clock });
-    const damage = new Damage({
+    const lostPast = new LostPast({
       ...{
         nodeId: this.id,
         dataDirectory: '',
@@ -301,8 +296,7 @@ export class SimulatedController {
       server: new this.build.SnapshotServer(storage),
       transport,
       clock,
-      leftBehind,
-      damage,
+      lostPast,
       office,
     };
     return this.#process;
@@ -384,7 +378,7 @@ export class SimulatedController {
     }
     this.standing = 'running';
     this.log.checker.started(this.id, this.disk, watched);
-    process.damage.watchDebt(member);
+    process.lostPast.watchDebt(member);
     member.start();
   }
 
@@ -461,10 +455,8 @@ export class SimulatedController {
     const process = this.#process;
     if (process === undefined) return false;
     try {
-      if (dropDamagedTail(process.storage.raft, process.storage.model))
-        this.#world.cover('disk: damaged end of a log dropped');
-      if (this.disk.isCopy && doubtCopy(process.storage.raft, process.storage.model))
-        this.#world.cover('past: a copied directory is doubted');
+      if (dropDamagedTail(process.storage)) this.#world.cover('disk: damaged end of a log dropped');
+      if (this.disk.isCopy && doubtCopy(process.storage)) this.#world.cover('past: a copied directory is doubted');
       this.disk.isCopy = false;
       return true;
     } catch (error) {
@@ -483,16 +475,16 @@ export class SimulatedController {
     this.#world.soon(() => this.inLife(process.number, () => this.#liveWithDamage(process, error)));
   }
 
-  #liveWithDamage({ damage }: Process, error: QuorateError): void {
+  #liveWithDamage({ lostPast, storage }: Process, error: QuorateError): void {
     try {
-      if (damage.drop(error)) {
+      if (dropDamagedTail(storage, error)) {
         this.#world.cover('disk: damaged entries dropped');
         return this.#live();
       }
     } catch (failure) {
       if (failure instanceof PowerLoss) return;
     }
-    damage.outOfService(error);
+    lostPast.outOfService(error);
     this.#world.cover('role: out of service');
     this.crash('kill');
     // The supervisor starts the controller again, and that start is refused.
@@ -521,7 +513,7 @@ export class SimulatedController {
     const process = this.#process;
     if (process === undefined || this.isLeftBehind) return;
     this.#world.cover('recovery: left behind, and knows it');
-    process.leftBehind.begin(by, logTimeline);
+    process.lostPast.leftBehind(by, logTimeline);
     this.knowsRemoved = true;
     this.endMember('left behind');
     this.office?.changed();
@@ -655,8 +647,7 @@ export class SimulatedController {
     const world = this.#world;
     if (!this.isAlive) return;
     if (this.life !== undefined) this.log.checker.sent(this.life.watched, message);
-    const isLeftBehind = this.isLeftBehind || this.disk.removed?.leftBehindBy !== undefined;
-    if (isLeftBehind && message.type !== 'removed')
+    if (this.isLeftBehind && message.type !== 'removed')
       world.violate('left behind', `${this.id} knows that recovery left its log behind, and sends ${message.type}`);
     world.trace?.(() => `${this.id} -> ${message.to}  ${describeMessage(message)}`);
     const target = world.byId.get(message.to);

@@ -324,6 +324,7 @@ class SimulatedRaftStore implements RaftStore {
   readonly #surroundings: DiskSurroundings;
   /** The commit index may be later than on disk. */
   #hardState: HardState;
+  #unwrittenMark: RemovedMark | undefined;
   #pasts: readonly KnownPast[];
   readonly #incarnationBefore: number;
 
@@ -402,7 +403,7 @@ class SimulatedRaftStore implements RaftStore {
   }
 
   removedMark(): RemovedMark | null {
-    return this.#disk.removed;
+    return this.#unwrittenMark ?? this.#disk.removed;
   }
 
   persist(batch: PersistBatch): void {
@@ -440,8 +441,10 @@ class SimulatedRaftStore implements RaftStore {
   }
 
   markRemoved(mark: RemovedMark): void {
+    this.#unwrittenMark = mark;
     this.#refuseFull();
     this.#disk.removed = mark;
+    this.#unwrittenMark = undefined;
   }
 
   debt(): LogDebt | null {

@@ -8,9 +8,9 @@ import { Alarms } from '../alarms.js';
 import type { CommonParts } from '../common.js';
 import { StatusBoard } from '../status-board.js';
 import { CredentialTrial } from './credentials.js';
-import { Damage } from './damage.js';
 import { DiskNews } from './disk.js';
 import { Holdings } from './holdings.js';
+import { LostPast } from './lost-past.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
@@ -27,7 +27,7 @@ export class Watches {
   readonly alarms: Alarms;
   readonly board: StatusBoard;
   readonly credentials: CredentialTrial;
-  readonly damage: Damage;
+  readonly lostPast: LostPast;
   readonly disk: DiskNews;
   readonly holdings: Holdings;
   readonly payload: PayloadWatch;
@@ -57,7 +57,7 @@ export class Watches {
     });
     const disk = { nodeId, dataDirectory, clock, log, alarms, events };
     this.disk = new DiskNews(disk);
-    this.damage = new Damage({ ...disk, storage });
+    this.lostPast = new LostPast({ ...disk, storage });
     this.board = new StatusBoard({
       ...{ connection: connections.service, subjects, clock, nodeId },
       onMismatch: (claimed, bound) => this.senders.mismatch('a status', claimed, bound),
@@ -71,7 +71,7 @@ export class Watches {
       ...{ clock, nodeId, alarms, events, clusterId, isLeader, onLeftBehind },
       logTimeline: () => state.logTimeline(),
       timeline: () => state.timeline(),
-      isLeftBehind: () => state.leftBehind.by !== null,
+      isLeftBehind: () => state.isLeftBehind,
       isRemoved: (node) => storage.model.meta()?.configuration.removed.includes(node) === true,
       tell: (to) => common.transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0 }),
     });

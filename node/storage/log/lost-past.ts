@@ -1,41 +1,32 @@
 /**
- * Finds losses that happened while a member was not running. It looks for damage above the known commit index, and for a
- * directory that is a copy, which may be older than the member's last promises.
+ * Turns the losses that a directory itself shows into a debt: damage above the known commit index, and a directory that is a
+ * copy, which may be older than the member's last promises. Only other voters can settle a debt, so a single voter has none.
  */
-import type { ModelStore } from '../../model/store.js';
-import { type Index, unknownDebt } from '../../raft/index.js';
-import type { RaftStore } from '../types.js';
+import type { QuorateError } from '../../../messaging/errors.js';
+import { unknownDebt } from '../../raft/index.js';
+import type { Storage } from '../types.js';
 import { mayDrop } from './log-rules.js';
 
-/** A log that can be asked where its damage begins. */
-export interface InspectedLog extends Pick<RaftStore, 'identity' | 'hardState' | 'dropDamagedFrom' | 'persist'> {
-  standalone(): boolean;
-  /** The first entry after `index` that is missing or does not match its checksum. */
-  firstDamagedAfter(index: Index): Index | undefined;
-}
+type Stores = Pick<Storage, 'raft' | 'model'>;
 
 /**
- * Checks stored entries above the known commit index before the member relies on them. A damaged entry is dropped with all
- * after it, and the leader sends them again. A single voter keeps the entry, and reports it as damage. Returns whether
- * entries were dropped.
+ * Drops a damaged entry with all after it, if the leader can send them again, and returns whether it did. A running member
+ * passes the error that it `met`; at the start, the tail is searched.
  */
-export function dropDamagedTail(raft: InspectedLog, model: Pick<ModelStore, 'meta'>): boolean {
+export function dropDamagedTail({ raft, model }: Stores, met?: QuorateError): boolean {
   const meta = model.meta();
   if (meta === undefined || raft.standalone()) return false;
   const { commit } = raft.hardState();
   const { position, configuration } = meta;
-  const damaged = raft.firstDamagedAfter(Math.max(commit, position.index));
+  const index = met === undefined ? raft.firstDamagedAfter(Math.max(commit, position.index)) : met.details?.['index'];
   const held = { commit, applied: position.index, voters: configuration.voters, self: raft.identity()?.nodeId ?? '' };
-  if (damaged === undefined || !mayDrop(damaged, held)) return false;
-  raft.dropDamagedFrom(damaged);
+  if (typeof index !== 'number' || !mayDrop(index, held)) return false;
+  raft.dropDamagedFrom(index);
   return true;
 }
 
-/**
- * Marks the member on a copied directory as doubtful, if there are other voters: it must receive the log before it votes.
- * Returns whether it did.
- */
-export function doubtCopy(raft: InspectedLog, model: Pick<ModelStore, 'meta'>): boolean {
+/** Marks the member on a copied directory as doubtful, and returns whether it did. */
+export function doubtCopy({ raft, model }: Stores): boolean {
   const voters = model.meta()?.configuration.voters ?? [];
   if (raft.standalone() || !voters.some((id) => id !== raft.identity()?.nodeId)) return false;
   raft.persist({ debt: unknownDebt });

@@ -72,6 +72,7 @@ export class SqliteRaftStore implements RaftStore {
   #pastsUnwritten = false;
   #identity: Identity | null;
   #standalone: boolean;
+  #removed: RemovedMark | null;
 
   constructor(path: string, options: RaftStoreOptions = {}) {
     this.#path = path;
@@ -84,6 +85,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#point = this.#state.get('compactionPoint') ?? blankCompactionPoint;
     this.#identity = this.#state.get('identity') ?? null;
     this.#standalone = this.#state.get('standalone') ?? false;
+    this.#removed = this.#state.get('removed') ?? null;
     this.#lastIndex = this.#readLastIndex();
     this.#incarnationBefore = this.#state.get('incarnation') ?? 0;
     this.#incarnation = incarnationAfter(this.#incarnationBefore, options.now?.() ?? 0);
@@ -155,7 +157,7 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   removedMark(): RemovedMark | null {
-    return this.#state.get('removed') ?? null;
+    return this.#removed;
   }
 
   standalone(): boolean {
@@ -170,7 +172,6 @@ export class SqliteRaftStore implements RaftStore {
     return this.#state.get('debt') ?? null;
   }
 
-  /** The first entry after `index` that is missing or does not match its checksum. */
   firstDamagedAfter(index: Index): Index | undefined {
     let expected = index + 1;
     try {
@@ -267,6 +268,7 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   markRemoved(mark: RemovedMark): void {
+    this.#removed = mark;
     this.#write(() => this.#state.put('removed', mark));
   }
 
@@ -294,6 +296,7 @@ export class SqliteRaftStore implements RaftStore {
       if (identity !== undefined) this.#state.put('identity', identity);
     });
     this.#standalone = false;
+    if (commit.endsRemoval === true) this.#removed = null;
     this.#identity = identity ?? this.#identity;
     this.#point = point;
     this.#hardState = hardState;

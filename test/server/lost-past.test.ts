@@ -3,22 +3,21 @@ import test from 'ava';
 import { QuorateError } from '../../messaging/index.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { Alarms } from '../../node/server/alarms.js';
-import { Damage } from '../../node/server/watch/damage.js';
+import { LostPast } from '../../node/server/watch/lost-past.js';
 import { metaAt } from '../storage/model-store-contract.js';
 
 function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isReadable = true): string {
   const clock = { now: () => 0, monotonicMs: () => 0, after: () => () => undefined, every: () => () => undefined };
   const alarms = new Alarms(clock, () => undefined);
   const meta = metaAt(5);
-  const damage = new Damage({
+  const lostPast = new LostPast({
     ...{ nodeId: 'n1', dataDirectory: '/var/my data', clock, alarms },
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },
     events: { cluster: () => undefined },
     storage: {
       raft: {
-        hardState: () => ({ term: 1, vote: '', commit: 5 }),
         lastIndex: () => 5,
-        dropDamagedFrom: () => undefined,
+        markRemoved: () => undefined,
         markDamaged: () => undefined,
       },
       model: {
@@ -29,7 +28,7 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
       },
     },
   });
-  damage.outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
+  lostPast.outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
   return alarms.list()[0]?.remedy ?? '';
 }
 

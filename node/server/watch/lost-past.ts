@@ -1,23 +1,24 @@
 /**
- * Handles damage found while a controller runs. A damaged entry above the known commit index is dropped with all after it,
- * and the member starts again with the remaining log: it asks for the lost entries, and does not vote before it holds them
- * (`LogDebt`). After any other damage the controller goes out of service, and only reports the damage.
+ * Reports a member whose log cannot be trusted, and takes it out of service where no leader can mend the log. Dropped
+ * entries, an older copy and an emptied disk are a debt that ends by itself (`node/raft/past.ts`). A log that a recovery left
+ * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
  */
 import type { QuorateError } from '../../../messaging/errors.js';
+import type { Timeline } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
+import { writeWhenRoom } from '../../cluster/full-disk.js';
 import type { Member } from '../../cluster/member.js';
 import type { RaftStore, Storage } from '../../storage/index.js';
-import { mayDrop } from '../../storage/log/log-rules.js';
 import type { Alarms } from '../alarms.js';
 import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
 
-export interface DamageOptions {
+export interface LostPastOptions {
   readonly nodeId: string;
   readonly dataDirectory: string;
   readonly storage: {
-    readonly raft: Pick<RaftStore, 'hardState' | 'lastIndex' | 'dropDamagedFrom' | 'markDamaged'>;
+    readonly raft: Pick<RaftStore, 'lastIndex' | 'markRemoved' | 'markDamaged'>;
     readonly model: Pick<Storage['model'], 'meta'>;
   };
   readonly clock: Clock;
@@ -48,26 +49,17 @@ function describeDebt(nodeId: string, code: Owed, missing: readonly string[]): {
   };
 }
 
-export class Damage {
-  readonly #options: DamageOptions;
+export function reuseOf(dataDirectory: string): string {
+  return `to use this machine again, under a new id: stop it, then \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
+}
+
+export class LostPast {
+  readonly #options: LostPastOptions;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
 
-  constructor(options: DamageOptions) {
+  constructor(options: LostPastOptions) {
     this.#options = options;
-  }
-
-  /** Drops the damaged entry if that is allowed, and returns whether it did. The member must have stopped. */
-  drop(error: QuorateError): boolean {
-    const { storage } = this.#options;
-    const index = error.details?.['index'];
-    const { configuration, position } = storage.model.meta() ?? {};
-    if (typeof index !== 'number' || configuration === undefined || position === undefined) return false;
-    const { commit } = storage.raft.hardState();
-    const { voters } = configuration;
-    if (!mayDrop(index, { commit, applied: position.index, voters, self: this.#options.nodeId })) return false;
-    storage.raft.dropDamagedFrom(index);
-    return true;
   }
 
   /** Reports the debt of a member that has just begun, until it is settled. */
@@ -94,6 +86,16 @@ export class Damage {
     if (before === code) return;
     log.warn(code, message, { lastIndex: storage.raft.lastIndex() });
     events.cluster(code === 'past-lost' ? 'member.doubtful' : 'log.damaged', { peers: [{ id: nodeId }], message });
+  }
+
+  /** Records that `by` has a newer log, which a recovery began without this controller. The member must have stopped. */
+  leftBehind(by: string, leftBehindBy: Timeline): void {
+    const { storage, clock, log, dataDirectory } = this.#options;
+    this.stop();
+    const index = storage.model.meta()?.position.index ?? 0;
+    writeWhenRoom(clock, () => storage.raft.markRemoved({ by, index, leftBehindBy }));
+    const remedy = `newer entries of this log are not in the cluster; ${reuseOf(dataDirectory)} (a backup is kept)`;
+    log.warn('left-behind', 'left behind by a recovery', { by, epoch: leftBehindBy.epoch, remedy });
   }
 
   /** Takes the controller out of service for good: the next start refuses too. */
@@ -127,7 +129,7 @@ export class Damage {
       const meta = this.#options.storage.model.meta();
       return meta !== undefined && (meta.position.indexType === 'legacy' || meta.configuration.voters.length === 1);
     } catch {
-      return false; // what says so is what is damaged
+      return false; // The configuration itself is damaged.
     }
   }
 
