@@ -29,6 +29,9 @@ const ava = spawn(
       ...process.env,
       // The tour in the README sets this variable in the shell.
       QUORATE_CONFIG: undefined,
+      // Tests trust only certificates that they make, and each process would parse these at its start.
+      NODE_EXTRA_CA_CERTS: undefined,
+      NODE_COMPILE_CACHE: path.join(root, '.tools', 'compiled'),
       ...(process.stdout.isTTY && process.env.NO_COLOR === undefined ? { FORCE_COLOR: '1' } : {}),
     },
   },

@@ -3,8 +3,9 @@
  * benchmark measures the console. Run by `npm run bench:console` in a process of its own.
  */
 import { openConnection } from '../../messaging/connection.js';
-import { type QuorateEvent, type RouterView, subjectsOf } from '../../messaging/index.js';
+import type { QuorateEvent, RouterView } from '../../messaging/index.js';
 import { eventSubjectType } from '../../messaging/schemas/events.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { changeEvent, entityOf, progressOf, routerEvent, routerOf, services, statusOf } from '../console/fixtures.js';
 
 const [url = '', cluster = '', routerCount = '0', eventsPerSecond = '0'] = process.argv.slice(2);

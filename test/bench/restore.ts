@@ -7,7 +7,9 @@
 import { copyFileSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { type ApiClient, createApiClient, type Operation, openConnection } from '../../messaging/index.js';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import type { Operation } from '../../messaging/index.js';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';
 import { ended } from '../restore/support.js';
 import { entity } from '../storage/model-store-contract.js';

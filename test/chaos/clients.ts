@@ -3,7 +3,8 @@
  * request began, when it was answered, and what the answer was. A request that was given up has an unknown outcome.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiClient, isRetryable, QuorateError } from '../../messaging/index.js';
+import { isRetryable, QuorateError } from '../../messaging/errors.js';
+import type { ApiClient } from '../../messaging/index.js';
 import type { EntityInput, EntityOperation, EntityOutput } from '../simulator/entity-history.js';
 import type { Random } from '../support/random.js';
 import { eventually } from '../support/wait.js';

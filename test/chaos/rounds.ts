@@ -3,13 +3,9 @@
  * stop, everything must come to rest in time, and the judge looks at what is left.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  type ApiClient,
-  createApiClient,
-  type ModelChange,
-  openConnection,
-  type Position,
-} from '../../messaging/index.js';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import type { ModelChange, Position } from '../../messaging/index.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { tailOf } from '../support/process.js';
 import { type Random, seededRandom } from '../support/random.js';

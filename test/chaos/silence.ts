@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../console/cli/commands/cluster/cluster-view.js';
-import { type ApiClient, createApiClient, openConnection } from '../../messaging/index.js';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
 
 export interface Silence {
   /** Longest time without an acknowledged write. */

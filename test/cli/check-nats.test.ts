@@ -7,6 +7,7 @@ import * as z from 'zod';
 import type { NatsFacts, ServerFacts } from '../../console/nats-check/facts.js';
 import { judgeNats } from '../../console/nats-check/judge.js';
 import { findingSchema } from '../../messaging/schemas/operations.js';
+import { callQuorate } from '../support/cli.js';
 import { startNatsServer } from '../support/nats.js';
 import { runQuorate } from '../support/process.js';
 import { startSecuredServer } from '../support/secured.js';
@@ -20,7 +21,7 @@ const outputSchema = z.object({
 });
 
 async function check(t: ExecutionContext, ...args: readonly string[]) {
-  const { code, stdout, stderr } = await runQuorate(['check', 'nats', '--json', '--timeout', '20s', ...args], {
+  const { code, stdout, stderr } = await callQuorate(['check', 'nats', '--json', '--timeout', '20s', ...args], {
     timeoutMs: 60_000,
   });
   t.not(stdout, '', stderr);

@@ -2,14 +2,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import {
-  entitySchema,
-  eventSchema,
-  nodeStatusSchema,
-  operationPlanSchema,
-  operationSchema,
-  routerViewSchema,
-} from '../../messaging/index.js';
+import { eventSchema } from '../../messaging/schemas/events.js';
+import { entitySchema } from '../../messaging/schemas/model.js';
+import { operationPlanSchema, operationSchema } from '../../messaging/schemas/operations.js';
+import { routerViewSchema } from '../../messaging/schemas/router.js';
+import { nodeStatusSchema } from '../../messaging/schemas/status.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { type FinishedProcess, quorateMain, runQuorate, startProcess, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -29,7 +27,7 @@ const environment = () => ({
 });
 
 function run(...args: readonly string[]): Promise<FinishedProcess> {
-  return runQuorate(args, { env: environment() });
+  return callQuorate(args, { env: environment() });
 }
 
 function json(finished: FinishedProcess): unknown {

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { eventLoopScheduler, systemClock } from '../../node/cluster/clock.js';
 import type { AppliedEntry } from '../../node/cluster/replica.js';
 import { Standalone } from '../../node/cluster/standalone.js';

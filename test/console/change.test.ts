@@ -4,7 +4,8 @@ import { changeOf } from '../../console/state/actions/change.js';
 import type { Effect, Message, Request } from '../../console/state/messages.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import type { State } from '../../console/state/state.js';
-import { type Entity, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Entity } from '../../messaging/index.js';
 import { answerOf, at, entityOf, healthyState, keys, services, stateAfter, typing, withModel } from './fixtures.js';
 
 const billing = services[0] as Entity;

@@ -3,30 +3,27 @@
 import type { Answer, Message, RequestVerb } from '../../console/state/messages.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import { initialState, type State } from '../../console/state/state.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { PastChange, Position, UndoPlan } from '../../messaging/index.js';
 import {
   type AlertEvent,
   alertEventSchema,
   type ClusterEvent,
   clusterEventSchema,
-  type Entity,
   type EntityChangeEvent,
   entityChangeEventSchema,
-  entitySchema,
-  type NodeStatus,
-  nodeStatusSchema,
+  type RouterEvent,
+  routerEventSchema,
+} from '../../messaging/schemas/events.js';
+import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
+import {
   type Operation,
   type OperationPlan,
   operationPlanSchema,
   operationSchema,
-  type PastChange,
-  type Position,
-  QuorateError,
-  type RouterEvent,
-  type RouterView,
-  routerEventSchema,
-  routerViewSchema,
-  type UndoPlan,
-} from '../../messaging/index.js';
+} from '../../messaging/schemas/operations.js';
+import { type RouterView, routerViewSchema } from '../../messaging/schemas/router.js';
+import { type NodeStatus, nodeStatusSchema } from '../../messaging/schemas/status.js';
 
 // Screens show local time: everywhere the same, so that golden frames are.
 process.env.TZ = 'UTC';

@@ -10,7 +10,8 @@ import { selectedRow } from '../../console/state/lists/rows.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import { placeOf } from '../../console/state/state.js';
 import { operationTitle } from '../../console/state/words/workflow-names.js';
-import { type Operation, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Operation } from '../../messaging/index.js';
 import { workflowParametersSchema } from '../../messaging/schemas/operations.js';
 import {
   cutOffState,

@@ -2,10 +2,11 @@ import test from 'ava';
 import { memberRole } from '../../console/state/lists/columns.js';
 import type { Message } from '../../console/state/messages.js';
 import type { State } from '../../console/state/state.js';
+import { featureGateNames } from '../../messaging/feature-gates.js';
 import { insecurityOf } from '../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { lagOf, membersOf } from '../../messaging/health/members.js';
-import { featureGateNames, type NodeStatus, type ProgressView } from '../../messaging/index.js';
+import type { NodeStatus, ProgressView } from '../../messaging/index.js';
 import { blankStatus, freshState, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 
 /** A console that hears these statuses at one moment. */

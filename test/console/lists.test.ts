@@ -5,7 +5,7 @@ import { headingSpans } from '../../console/screens/components/heading.js';
 import { cursorOf, selectedRow } from '../../console/state/lists/rows.js';
 import { placeOf, type State } from '../../console/state/state.js';
 import { byText } from '../../console/state/words/format.js';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import {
   answerOf,
   changeEvent,

@@ -5,15 +5,11 @@
 import test from 'ava';
 import { titleOf } from '../../console/cli/commands/operations/operation-flow.js';
 import type { State } from '../../console/state/state.js';
-import {
-  createApiClient,
-  type NodeStatus,
-  nodeStatusSchema,
-  type OperationView,
-  openConnection,
-  operationViewSchema,
-  subjectsOf,
-} from '../../messaging/index.js';
+import { createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import { type OperationView, operationViewSchema } from '../../messaging/schemas/operations.js';
+import { type NodeStatus, nodeStatusSchema } from '../../messaging/schemas/status.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { startNatsServer } from '../support/nats.js';
 import { eventually } from '../support/wait.js';
 import { answerOf, doneJoin, healthyState, keys, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';

@@ -4,7 +4,7 @@ import { dialogOf } from '../../console/state/actions/workflow.js';
 import type { Message, Request } from '../../console/state/messages.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import type { State } from '../../console/state/state.js';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import {
   answerOf,
   failedJoin,

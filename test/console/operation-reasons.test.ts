@@ -2,7 +2,7 @@
 import test from 'ava';
 import { withOperation } from '../../console/state/words/operation-reasons.js';
 import type { Reason } from '../../messaging/health/reasons.js';
-import { type OperationView, operationViewSchema } from '../../messaging/index.js';
+import { type OperationView, operationViewSchema } from '../../messaging/schemas/operations.js';
 
 const now = 1_000_000;
 const silent = (node: string): Reason => ({

@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runConsole } from '../../console/screens/app.js';
-import { type Operation, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Operation } from '../../messaging/index.js';
 import { fakeCluster } from './fake-cluster.js';
 import {
   at,

@@ -5,7 +5,7 @@ import { preparingOf, snapshotRows } from '../../console/state/data/snapshots.js
 import type { Message, Request } from '../../console/state/messages.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import type { State } from '../../console/state/state.js';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { answerOf, at, healthyState, keys, startAt, stateAfter, tick } from './fixtures.js';
 
 const file = { sha256: 'cd'.repeat(32), sizeBytes: 1_000 };

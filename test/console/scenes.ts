@@ -4,13 +4,8 @@ import { changeOf } from '../../console/state/actions/change.js';
 import { dialogOf } from '../../console/state/actions/workflow.js';
 import { preparingOf } from '../../console/state/data/snapshots.js';
 import type { State } from '../../console/state/state.js';
-import {
-  type Operation,
-  type OperationPlan,
-  QuorateError,
-  type SnapshotView,
-  type UndoPlan,
-} from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../messaging/index.js';
 import {
   answerOf,
   at,

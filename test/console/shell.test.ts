@@ -1,7 +1,7 @@
 import test from 'ava';
 import { startShell } from '../../console/screens/shell.js';
 import { keyFrameMs } from '../../console/state/limits.js';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { eventually } from '../support/wait.js';
 import { type Answerer, fakeCluster } from './fake-cluster.js';
 import {

@@ -4,7 +4,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from '../../messaging/connection.js';
-import { openConnection, subjectsOf } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/connection.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually, patiently } from '../support/wait.js';
 

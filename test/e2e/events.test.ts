@@ -1,6 +1,7 @@
 /** Events of real controllers: one publisher, no change missing, and the names that readers of OpenZiti's events know. */
 import test from 'ava';
-import { formatPosition, type QuorateEvent } from '../../messaging/index.js';
+import type { QuorateEvent } from '../../messaging/index.js';
+import { formatPosition } from '../../messaging/position.js';
 import { startCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';

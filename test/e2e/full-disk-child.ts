@@ -5,11 +5,12 @@
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type NodeStatus, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { NodeStatus } from '../../messaging/index.js';
 import { inspectDirectory } from '../../node/storage/index.js';
 import { type BackupFile, ended, fileAt, stage } from '../restore/support.js';
+import { callQuorate } from '../support/cli.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { SmallDisk } from '../support/small-disk.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
@@ -92,7 +93,7 @@ async function doctorIsContent(cluster: TestCluster, disks: ReadonlyMap<string, 
     // This step requires free space too.
     disk.resize(joinBytes);
     await cluster.stop(id);
-    const { code, stdout } = await runQuorate(['doctor', '--data-dir', cluster.node(id).dataDirectory]);
+    const { code, stdout } = await callQuorate(['doctor', '--data-dir', cluster.node(id).dataDirectory]);
     assert.equal(code, 0, `${id}: ${stdout}`);
   }
 }
@@ -241,7 +242,7 @@ async function saysNoWrites(cluster: TestCluster, full: readonly string[]): Prom
   // On a busy machine there may be an election just now.
   const { code, health } = await eventually(
     async () => {
-      const { code, stdout } = await runQuorate(['status', '--json', ...common]);
+      const { code, stdout } = await callQuorate(['status', '--json', ...common]);
       const { health } = JSON.parse(stdout);
       return /^NO WRITES: 1 of 3 voters can store entries/.test(health.sentence) && { code, health };
     },

@@ -1,6 +1,7 @@
 /** Writers that never stop: they remember what was acknowledged, and how long no write was. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiClient, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiClient } from '../../messaging/index.js';
 
 export interface Acknowledged {
   readonly id: string;

@@ -1,6 +1,6 @@
 /** Join, remove and transfer with real processes: nothing says success before the effect was seen. */
 import test from 'ava';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { ended } from '../restore/support.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';

@@ -3,7 +3,9 @@
  * follows: it starts intact in its old or its new mode, and the operation goes on to its end.
  */
 import test from 'ava';
-import { type ApiClient, createApiClient, newRequestId, openConnection } from '../../messaging/index.js';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import { newRequestId } from '../../messaging/identifiers.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startProcess, startQuorate } from '../support/process.js';

@@ -3,13 +3,9 @@
  * is lost, done twice, or refused as old. (Where a process is killed at each step: migration-killed.test.ts.)
  */
 import test, { type ExecutionContext } from 'ava';
-import {
-  connectRouter,
-  type OperationView,
-  type QuorateError,
-  type RouterView,
-  subjectsOf,
-} from '../../messaging/index.js';
+import type { OperationView, QuorateError, RouterView } from '../../messaging/index.js';
+import { connectRouter } from '../../messaging/router/client.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { startCluster } from '../support/cluster.js';
 import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';

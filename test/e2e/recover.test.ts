@@ -3,8 +3,8 @@ import { cpSync, rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
 import { copyOf } from '../operator/directories.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { eventually } from '../support/wait.js';
 
 /** Creates services and answers the ids of those that were acknowledged. */
@@ -188,7 +188,7 @@ test.serial(
     const cluster = await startCluster();
     const recover = async (...args: readonly string[]) => {
       const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-      const { stdout, stderr } = await runQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
+      const { stdout, stderr } = await callQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
       return JSON.parse(stdout === '' ? stderr : stdout);
     };
     const first = await write(cluster, 'first', 5);

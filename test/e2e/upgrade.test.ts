@@ -7,15 +7,12 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import {
-  endpointFileName,
-  endpointListSchema,
-  heartbeatSchema,
-  QuorateError,
-  type QuorateEvent,
-  subjectsOf,
-  supportedVersions,
-} from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { QuorateEvent } from '../../messaging/index.js';
+import { supportedVersions } from '../../messaging/protocol.js';
+import { endpointFileName } from '../../messaging/router/endpoint-file.js';
+import { endpointListSchema, heartbeatSchema } from '../../messaging/schemas/router.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { type Launch, startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';

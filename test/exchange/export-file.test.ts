@@ -2,7 +2,8 @@
 import test from 'ava';
 import { parse } from 'yaml';
 import { isExport, makeExport, parseFile, readExport, writeExport } from '../../console/exchange/export-file.js';
-import { type Entity, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Entity } from '../../messaging/index.js';
 
 const entity = (kind: string, id: string, given: Partial<Entity> = {}): Entity => ({
   kind,

@@ -8,7 +8,7 @@ import { parseFile } from '../../console/exchange/export-file.js';
 import { isOpenZiti, readOpenZiti } from '../../console/exchange/openziti.js';
 import { planImport, type Source } from '../../console/exchange/plan.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { entityDraftSchema } from '../../messaging/index.js';
+import { entityDraftSchema } from '../../messaging/schemas/model.js';
 import { prepareCreate } from '../../node/model/index.js';
 import { Model, stamp } from '../model/support.js';
 import { openZitiFile } from './openziti-fixture.js';

@@ -1,7 +1,9 @@
 /** An export stands at one position, though its pages come from many: against a model that changes at every request. */
 import test from 'ava';
 import { readModel } from '../../console/exchange/read-model.js';
-import { type ApiClient, type Entity, entitiesSha256, type Position, QuorateError } from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiClient, Entity, Position } from '../../messaging/index.js';
 import { everyEntity, type ModelStore } from '../../node/model/index.js';
 import { Model, stamp } from '../model/support.js';
 import { seededRandom } from '../support/random.js';

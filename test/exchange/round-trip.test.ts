@@ -3,8 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import type { ExportHead } from '../../console/exchange/export-file.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { type FinishedProcess, runQuorate, startQuorate } from '../support/process.js';
+import { type FinishedProcess, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { openZitiFile } from './openziti-fixture.js';
@@ -43,7 +44,7 @@ async function fill(cluster: TestCluster, count: number): Promise<void> {
 }
 
 const run = (cluster: TestCluster, ...args: readonly string[]): Promise<FinishedProcess> =>
-  runQuorate(args, { env: environmentOf(cluster) });
+  callQuorate(args, { env: environmentOf(cluster) });
 const environmentOf = (cluster: TestCluster) => ({
   QUORATE_NATS: cluster.natsUrl,
   QUORATE_CLUSTER: cluster.name,

@@ -1,7 +1,8 @@
 /** An import goes on while the cluster works, however late one answer is, and stops when nothing is answered any more. */
 import test from 'ava';
 import { runImport } from '../../console/exchange/run-import.js';
-import { type ApiClient, type Entity, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiClient, Entity } from '../../messaging/index.js';
 
 const wanted = ['a', 'b', 'c'].map((id) => {
   const about = { kind: 'service', id, name: id, tags: {}, spec: {} };

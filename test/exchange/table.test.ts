@@ -3,7 +3,8 @@ import test from 'ava';
 import { makeExport, writeExport } from '../../console/exchange/export-file.js';
 import { isSame } from '../../console/exchange/plan.js';
 import { isTable, readTable } from '../../console/exchange/table.js';
-import { type Entity, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Entity } from '../../messaging/index.js';
 
 const rows = [
   ['Name', 'Role Attributes', 'cost', 'disabled', 'tags.site', 'Bemerkung'],

@@ -1,7 +1,8 @@
 /** Gathers and checks the evidence after a round: journals, models, directories, backups. */
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { compareModels, type ModelChange, type Position } from '../../messaging/index.js';
+import type { ModelChange, Position } from '../../messaging/index.js';
+import { compareModels } from '../../messaging/model-comparison.js';
 import { examineDirectory } from '../../node/storage/directory/doctor.js';
 import type { History } from '../chaos/clients.js';
 import { judge } from '../chaos/judge.js';

@@ -3,7 +3,9 @@
  * of its own, with starts that lie up to a second apart in any order. It must come to exactly one cluster that takes writes.
  * With `--bootstrap`, the others must be refused, and the command that this refusal names must make them members.
  */
-import { createApiClient, type NodeStatus, openConnection } from '../../messaging/index.js';
+import { createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import type { NodeStatus } from '../../messaging/index.js';
 import type { NatsServer } from '../support/nats.js';
 import { type RunningProcess, runQuorate, startQuorate, tailOf } from '../support/process.js';
 import type { Random } from '../support/random.js';

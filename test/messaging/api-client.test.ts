@@ -2,7 +2,9 @@
 import test from 'ava';
 import { withRequestIds } from '../../console/cli/commands/request-ids.js';
 import type { ForeignConnection } from '../../messaging/api-client.js';
-import { type ApiClient, createApiClient, openConnection, QuorateError } from '../../messaging/index.js';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { median } from '../bench/measure.js';
 import { startNatsServer } from '../support/nats.js';

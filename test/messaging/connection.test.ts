@@ -5,7 +5,7 @@ import test from 'ava';
 import { nkeys } from 'nats';
 import { type ConnectionOptions, openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { connectNats } from '../../messaging/index.js';
+import { connectNats } from '../../messaging/released-connection.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';

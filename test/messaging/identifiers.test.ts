@@ -1,5 +1,5 @@
 import test from 'ava';
-import { newRequestId, requestIdSchema } from '../../messaging/index.js';
+import { newRequestId, requestIdSchema } from '../../messaging/identifiers.js';
 
 test('request ids are UUIDs of version 7, unlike each other, and sort by the time they were made', (t) => {
   const before = Date.now();

@@ -1,13 +1,10 @@
 /** Readers count and skip the events of a newer version that they do not know, and go on. */
 import test from 'ava';
-import {
-  connectRouter,
-  createApiClient,
-  type EntityChangeEvent,
-  openConnection,
-  type QuorateEvent,
-  subjectsOf,
-} from '../../messaging/index.js';
+import { createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import type { EntityChangeEvent, QuorateEvent } from '../../messaging/index.js';
+import { connectRouter } from '../../messaging/router/client.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';

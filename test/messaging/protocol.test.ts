@@ -1,13 +1,9 @@
 /** How two sides agree on a version, and the switch that makes a process act as an older one. */
 import test from 'ava';
-import {
-  agreeVersion,
-  apiVerbs,
-  featureGates,
-  QuorateError,
-  spokenVersions,
-  supportedVersions,
-} from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { featureGates } from '../../messaging/feature-gates.js';
+import { agreeVersion, spokenVersions, supportedVersions } from '../../messaging/protocol.js';
+import { apiVerbs } from '../../messaging/schemas/api.js';
 
 test('two sides speak the highest version that both understand, or none', (t) => {
   t.is(agreeVersion({ min: 1, max: 2 }, { min: 1, max: 1 }), 1);

@@ -1,7 +1,8 @@
 /** Whether a quorum is lost, and which survivor to go on with. */
 import test from 'ava';
 import { mayBeLost } from '../../console/cli/commands/controller/recover-report.js';
-import { type NodeState, type NodeStatus, type Timeline, viewOfRecovery } from '../../messaging/index.js';
+import type { NodeState, NodeStatus, Timeline } from '../../messaging/index.js';
+import { viewOfRecovery } from '../../messaging/recovery.js';
 import { nodeStatus } from '../workflows/world.js';
 
 interface Holding {

@@ -1,7 +1,8 @@
 /** Feature gates: raised once, when every member understands them, and a controller that does not understand one stops. */
 
 import test from 'ava';
-import { featureGateNames, type Member, type Operation, type VersionRange } from '../../messaging/index.js';
+import { featureGateNames } from '../../messaging/feature-gates.js';
+import type { Member, Operation, VersionRange } from '../../messaging/index.js';
 import { applyBatch, type Command, modelHash, UnappliableEntry } from '../../node/model/index.js';
 import { gateToRaise } from '../../node/server/leader/gate-keeper.js';
 import { MemoryModelStore } from '../support/memory-model-store.js';

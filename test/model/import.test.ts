@@ -1,6 +1,8 @@
 /** The command `import`: an entity comes as it was elsewhere, and coming twice is harmless. */
 import test from 'ava';
-import { type Entity, entitiesSha256, QuorateError } from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Entity } from '../../messaging/index.js';
 import { everyEntity, modelHashes, prepareImport } from '../../node/model/index.js';
 import { Model, stamp } from './support.js';
 

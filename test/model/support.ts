@@ -1,6 +1,7 @@
 /** The vocabulary of the model's tests: a model that is fed commands, one log entry each. */
 
-import { entityDraftSchema, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { entityDraftSchema } from '../../messaging/schemas/model.js';
 import {
   applyBatch,
   beginTimeline,

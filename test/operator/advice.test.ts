@@ -1,8 +1,8 @@
 /** Advice for controllers whose id or directory cannot be used again, followed to its end: the cluster has three voters again. */
 import { rmSync } from 'node:fs';
 import test from 'ava';
+import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { copyOf } from './directories.js';
 
@@ -17,7 +17,7 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   const cluster = await startCluster({ directoryOf });
   if ((await cluster.leader()) === 'n3') await cluster.transfer('n1');
   const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-  const run = (...args: readonly string[]) => runQuorate([...args, ...reach], { timeoutMs: 90_000 });
+  const run = (...args: readonly string[]) => callQuorate([...args, ...reach], { timeoutMs: 90_000 });
 
   // n3 has lost its directory: it is blank, and a voter that holds nothing.
   await cluster.stop('n3');
@@ -43,7 +43,7 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   t.regex(`${twin.stdout}${twin.stderr}`, /copy of the other one's, make it blank/);
   const other = await start('n5');
   t.regex(`${other.stdout}${other.stderr}`, /If it is a copy of that directory, make it blank/);
-  const reset = await runQuorate(['reset', '--data-dir', copy, '--yes', '--i-understand', 'n2']);
+  const reset = await callQuorate(['reset', '--data-dir', copy, '--yes', '--i-understand', 'n2']);
   t.is(reset.code, 0, reset.stderr);
   directories.set('n5', copy);
   await cluster.startBlank('n5');

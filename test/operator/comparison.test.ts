@@ -2,7 +2,9 @@
 
 import { getPriority } from 'node:os';
 import test from 'ava';
-import { type ApiClient, compareModels, minorityOf, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiClient } from '../../messaging/index.js';
+import { compareModels, minorityOf } from '../../messaging/model-comparison.js';
 import { modelHashes } from '../../node/model/hash.js';
 import { openStorage, type PreparedHash, type Storage } from '../../node/storage/index.js';
 import { begin, write } from '../storage/storage-contract.js';

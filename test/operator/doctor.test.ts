@@ -8,6 +8,7 @@ import type { Finding } from '../../messaging/index.js';
 import { lockDirectory, openStorage } from '../../node/storage/index.js';
 import { entriesFrom } from '../storage/raft-store-contract.js';
 import { begin, write } from '../storage/storage-contract.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -46,7 +47,7 @@ interface Told {
 /** Runs it, and holds the directory against what it was, byte by byte. */
 async function examine(directory: string, ...more: readonly string[]): Promise<Told> {
   const before = bytesOf(directory);
-  const { code, stdout, stderr } = await runQuorate(['doctor', '--data-dir', directory, '--json', ...more]);
+  const { code, stdout, stderr } = await callQuorate(['doctor', '--data-dir', directory, '--json', ...more]);
   const after = bytesOf(directory);
   for (const name of new Set([...Object.keys(before), ...Object.keys(after)]))
     if (before[name] !== after[name]) throw new Error(`${name} was changed by the doctor`);

@@ -2,9 +2,11 @@
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import Database from 'better-sqlite3';
-import { type Operation, type OperationView, operationSchema, type QuorateEvent } from '../../messaging/index.js';
+import type { QuorateEvent } from '../../messaging/index.js';
+import { type Operation, type OperationView, operationSchema } from '../../messaging/schemas/operations.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { quorateMain, runQuorate } from '../support/process.js';
+import { quorateMain } from '../support/process.js';
 import { findTool, startTerminal } from '../support/tmux.js';
 import { eventually } from '../support/wait.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
@@ -23,7 +25,7 @@ test.before(async () => {
 
 const recover = async (...args: readonly string[]) => {
   const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-  const { code, stdout, stderr } = await runQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
+  const { code, stdout, stderr } = await callQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });
   return {
     code,
     told: stdout === '' ? undefined : JSON.parse(stdout),
@@ -104,7 +106,7 @@ test.serial(
       record?.verifications.map(({ step, state }) => [step, state]),
       [['leads-alone', 'done']],
     );
-    const shown = await runQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+    const shown = await callQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
     t.regex(shown.stdout, /Continue with n3 alone/);
     // A recovery is not begun again, even after a failed verification.
     const again = await t.throwsAsync(cluster.api.request('operation.resume', { id: record?.id ?? '' }));
@@ -151,7 +153,7 @@ test.serial(
     // A controller that takes over half a second to answer is left out, and the output then shows one history. So retry.
     const stdout = await eventually(
       async () => {
-        const asked = await runQuorate(['status', '--nats', cluster.natsUrl, '--cluster', 'test', '--json'], {
+        const asked = await callQuorate(['status', '--nats', cluster.natsUrl, '--cluster', 'test', '--json'], {
           timeoutMs: 60_000,
         });
         return asked.code === 1 && asked.stdout;
@@ -167,7 +169,7 @@ test.serial(
     // The operator decides for n3: n2 is made blank, and the alarm goes.
     await cluster.stop('n2');
     t.is(
-      (await runQuorate(['reset', '--data-dir', n2, '--yes', '--i-understand', 'n2'], { timeoutMs: 60_000 })).code,
+      (await callQuorate(['reset', '--data-dir', n2, '--yes', '--i-understand', 'n2'], { timeoutMs: 60_000 })).code,
       0,
     );
     await cluster.restart('n2');

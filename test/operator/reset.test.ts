@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { decideStart } from '../../node/cluster/decide-start.js';
 import { inspectDirectory, lockDirectory, resetDirectory } from '../../node/storage/index.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
 import { quorateMain, runProcess, runQuorate, startQuorate } from '../support/process.js';
@@ -89,14 +90,14 @@ test('it says what is there, and moves it away whole', async (t) => {
 
 test('a controller starts on it as blank, and may be reset again: nothing is there', async (t) => {
   const directory = copyOf(removed);
-  t.regex((await runQuorate(['reset', '--data-dir', directory, '--dry-run'])).stdout, /a member that was removed/);
-  t.is((await runQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n2'])).code, 0);
+  t.regex((await callQuorate(['reset', '--data-dir', directory, '--dry-run'])).stdout, /a member that was removed/);
+  t.is((await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n2'])).code, 0);
   const controller = await startQuorate([
     ...['node', '--id', 'n9', '--cluster', 'other', '--data-dir', directory, '--nats', cluster.natsUrl],
   ]);
   await controller.waitForLog('blank: waiting to be joined');
   await controller.stop();
-  const again = await runQuorate(['reset', '--data-dir', directory, '--json']);
+  const again = await callQuorate(['reset', '--data-dir', directory, '--json']);
   t.is(again.code, 0);
   t.like(JSON.parse(again.stdout), { reset: false, backup: null, found: { membership: 'blank' } });
 });
@@ -122,12 +123,12 @@ test('nothing is changed by --dry-run, without a confirmation, or with that of a
     [['--yes', '--i-understand', 'n2'], /is n1, not n2/],
   ];
   for (const [args, expected] of refused) {
-    const { code, stderr } = await runQuorate(['reset', '--data-dir', directory, ...args]);
+    const { code, stderr } = await callQuorate(['reset', '--data-dir', directory, ...args]);
     t.is(code, 1);
     t.regex(stderr, expected);
     t.regex(stderr, /--yes --i-understand n1/);
   }
-  const dryRun = await runQuorate(['reset', '--data-dir', directory, '--dry-run']);
+  const dryRun = await callQuorate(['reset', '--data-dir', directory, '--dry-run']);
   t.is(dryRun.code, 0);
   t.regex(dryRun.stdout, /controller +n1\n/);
   t.deepEqual(
@@ -140,12 +141,12 @@ test('nothing is changed by --dry-run, without a confirmation, or with that of a
 test('it refuses while a process has the directory, and where there is none', async (t) => {
   const directory = copyOf(killed);
   const lock = lockDirectory(directory);
-  const inUse = await runQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1']);
+  const inUse = await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1']);
   t.is(inUse.code, 1);
   t.regex(inUse.stderr, /data-dir-locked/);
   lock.release();
   const nowhere = join(directory, 'nowhere');
-  t.is((await runQuorate(['reset', '--data-dir', nowhere, '--yes', '--i-understand', 'n1'])).code, 2);
+  t.is((await callQuorate(['reset', '--data-dir', nowhere, '--yes', '--i-understand', 'n1'])).code, 2);
   t.false(existsSync(nowhere));
 });
 
@@ -153,9 +154,9 @@ test('a directory that cannot say whose it is goes by its own name', async (t) =
   const directory = join(temporaryDirectory(), 'lost');
   mkdirSync(directory);
   writeFileSync(join(directory, 'raft.db'), 'this is no database at all, but it is something');
-  const { stdout } = await runQuorate(['reset', '--data-dir', directory, '--dry-run', '--json']);
+  const { stdout } = await callQuorate(['reset', '--data-dir', directory, '--dry-run', '--json']);
   t.like(JSON.parse(stdout), { confirmation: 'lost', found: { node: null, membership: 'unknown' } });
-  t.is((await runQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'lost'])).code, 0);
+  t.is((await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'lost'])).code, 0);
   t.is(startOf(directory), 'start-blank');
 });
 

@@ -6,8 +6,8 @@ import Database from 'better-sqlite3';
 import type { QuorateEvent } from '../../messaging/index.js';
 import { SqliteModelStore } from '../../node/storage/model/model-store.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 
@@ -28,7 +28,7 @@ const patience = { timeoutMs: 60_000 } as const;
 
 const quorate = async (...args: readonly string[]) => {
   const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
-  const { code, stdout, stderr } = await runQuorate([...args, ...reach], patience);
+  const { code, stdout, stderr } = await callQuorate([...args, ...reach], patience);
   return {
     code,
     told: stdout === '' ? undefined : JSON.parse(stdout),
@@ -101,7 +101,7 @@ test.serial(
     t.is(verified.code, 0);
     t.is(verified.told.sha256, inspectSnapshot(verified.told.path).sha256);
     t.is((await quorate('snapshot', 'verify', 'n2.snapshot', '--node', 'n3')).error.code, 'not-found');
-    const table = await runQuorate(
+    const table = await callQuorate(
       ['snapshot', 'list', '--nats', cluster.natsUrl, '--cluster', cluster.name],
       patience,
     );
@@ -133,15 +133,15 @@ test.serial('what is spoilt is said to be so: in the list, by verify there and h
   for (const name of ['short.snapshot', 'flipped.snapshot', 'no.snapshot']) {
     const there = await quorate('snapshot', 'verify', name, '--node', 'n3');
     t.deepEqual([there.code, there.error?.code], [1, 'snapshot-invalid'], `${name}: ${JSON.stringify(there)}`);
-    const here = await runQuorate(['snapshot', 'verify', join(folder, name)], patience);
+    const here = await callQuorate(['snapshot', 'verify', join(folder, name)], patience);
     t.is(here.code, 1, name);
     t.regex(here.stderr, /snapshot-invalid/);
   }
-  t.is((await runQuorate(['snapshot', 'verify', good], patience)).code, 0);
+  t.is((await callQuorate(['snapshot', 'verify', good], patience)).code, 0);
 });
 
 test.serial('inspect tells all of it without a cluster', async (t) => {
-  const { stdout, code } = await runQuorate(
+  const { stdout, code } = await callQuorate(
     ['snapshot', 'inspect', join(cluster.node('n1').dataDirectory, 'backups', 'n1.snapshot')],
     patience,
   );

@@ -3,16 +3,17 @@ import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import type { ClusterEvent } from '../../messaging/index.js';
+import { startLoad } from '../e2e/load.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { runQuorate } from '../support/process.js';
-import { eventually } from '../support/wait.js';
 import { writeEntities } from './directories.js';
 
 let cluster: TestCluster;
 const timeoutMs = 300_000;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 3, nodeArguments: ['--compare-every', '2s'] });
+  cluster = await startCluster({ controllers: 3, env: { QUORATE_COMPARE_EVERY: '1h' } });
   await writeEntities(cluster, 20);
 });
 
@@ -28,7 +29,7 @@ interface Told {
 
 async function verify(): Promise<Told> {
   const args = ['verify', '--json', '--nats', cluster.natsUrl, '--cluster', cluster.name];
-  const { code, stdout, stderr } = await runQuorate(args, { timeoutMs: 180_000 });
+  const { code, stdout, stderr } = await callQuorate(args, { timeoutMs: 180_000 });
   if (stdout === '') throw new Error(stderr);
   return { code, ...JSON.parse(stdout) };
 }
@@ -60,26 +61,28 @@ test.serial('members that agree: one hash, at one position', async (t) => {
   t.regex(told.groups[0]?.sha256 ?? '', /^[0-9a-f]{64}$/);
 });
 
+test.serial('the command raises and ends the alarm at once, however seldom the leader compares', async (t) => {
+  const [victim = ''] = await cluster.followers();
+  const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  await change(victim, '"entity-7"', '"entity-x"');
+  const { code, stderr } = await compare();
+  t.is(code, 1);
+  t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
+  await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
+  await change(victim, '"entity-x"', '"entity-7"');
+  t.is((await compare()).code, 0);
+  await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
+});
+
 test.serial('also while writes go on, at one position that they came to', async (t) => {
   t.timeout(timeoutMs);
-  let isWriting = true;
-  let written = 0;
-  const writers = Array.from({ length: 3 }, async (_, writer) => {
-    for (let each = 0; isWriting; each++) {
-      await cluster.api.request(
-        'model.create',
-        { kind: 'identity', name: `w${writer}-${each}`, spec: {} },
-        { timeoutMs: 60_000 },
-      );
-      written += 1;
-    }
-  });
-  await eventually(() => written > 100, { what: 'writes' });
-  const before = written;
+  const load = startLoad(cluster.api, 3, { pauseMs: 10 });
+  await load.progress(100);
+  const before = load.acknowledged.length;
   const told = await verify();
-  const after = written;
-  isWriting = false;
-  await Promise.all(writers);
+  const after = load.acknowledged.length;
+  await load.stop();
+  t.deepEqual(load.failures, []);
   t.true(after > before, 'writes went on');
   t.is(told.groups.length, 1);
   // On a machine that is very busy one of them may miss it each time; then it is named.
@@ -120,6 +123,8 @@ test.serial('one row that was changed on one member: command, alarm and event na
 
   // The new leader finds the difference by itself, and the old leader ends its alarm.
   const other = (await cluster.followers()).find((id) => id !== victim) ?? '';
+  await cluster.restart(other, { env: { QUORATE_COMPARE_EVERY: '2s' } });
+  await cluster.settles();
   await cluster.transfer(other);
   const byOther = new RegExp(`^${other}: the model of ${victim} differs`);
   await cluster.waitUntil(
@@ -145,33 +150,3 @@ test.serial('a member that is away is named, and the others are compared', async
   );
   await cluster.end();
 });
-
-test.serial(
-  'what the command sees is an alarm at once, however seldom the leader looks by itself; and ends as soon',
-  async (t) => {
-    const rare = await startCluster({ controllers: 3, name: 'rare', nodeArguments: ['--compare-every', '1h'] });
-    const alarmed = (): boolean =>
-      [...rare.statuses().values()].some(({ alarms: raised }) => raised.some(({ code }) => code === 'model-differs'));
-    const [victim = ''] = await rare.followers();
-    const flip = async (from: string, to: string): Promise<void> => {
-      await rare.stop(victim);
-      const database = new Database(join(rare.node(victim).dataDirectory, 'model.db'));
-      t.is(database.prepare('UPDATE entities SET body = replace(body, ?, ?)').run(from, to).changes, 1);
-      database.close();
-      await rare.restart(victim);
-      await rare.settles();
-    };
-    const compare = () => runQuorate(['verify', '--nats', rare.natsUrl, '--cluster', 'rare']);
-    await rare.api.request('model.create', { kind: 'identity', name: 'one', spec: {} });
-    await rare.agrees();
-    await flip('"name":"one"', '"name":"two"');
-    const { code, stderr } = await compare();
-    t.is(code, 1);
-    t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
-    await rare.waitUntil(alarmed, 'the alarm');
-    await flip('"name":"two"', '"name":"one"');
-    t.is((await compare()).code, 0);
-    await rare.waitUntil(() => !alarmed(), 'the end of the alarm');
-    await rare.end();
-  },
-);

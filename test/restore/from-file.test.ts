@@ -4,6 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { inspectDirectory, openStorage } from '../../node/storage/index.js';
 import { otherModel } from '../storage/restore-contract.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
 import { type FinishedProcess, runQuorate, startQuorate } from '../support/process.js';
@@ -25,7 +26,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   const directory = path.join(temporaryDirectory('ctrl1'), 'data');
   const reached = ['node', '--cluster', cluster, '--nats', natsUrl];
   const restore = (...args: readonly string[]): Promise<FinishedProcess> =>
-    runQuorate(['restore', ...args, '--nats', natsUrl], { timeoutMs: slowMs });
+    callQuorate(['restore', ...args, '--nats', natsUrl], { timeoutMs: slowMs });
   const begin = (from: string, ...more: readonly string[]) =>
     restore('--from', from, '--id', 'ctrl1', '--data-dir', directory, ...more);
   const refused = async (result: Promise<FinishedProcess>, code: number, expected: RegExp) => {
@@ -138,8 +139,8 @@ test('ended at any moment of it, the same command begins again or says that it i
     const isThere = () => existsSync(path.join(directory, mark)) || !first.isRunning();
     await eventually(isThere, { what: mark, timeoutMs: slowMs, intervalMs: 1 });
     await first.kill('SIGKILL');
-    t.is((await runQuorate(['doctor', '--data-dir', directory], { timeoutMs: slowMs })).code, 0, mark);
-    const second = await runQuorate(args, { timeoutMs: slowMs });
+    t.is((await callQuorate(['doctor', '--data-dir', directory], { timeoutMs: slowMs })).code, 0, mark);
+    const second = await callQuorate(args, { timeoutMs: slowMs });
     if (second.code === 0) t.like(JSON.parse(second.stdout), { restored: true, entities: { service: 200 } });
     else t.regex(second.stderr, /\(not-blank\)/, mark);
     const { raft, model } = inspectDirectory(directory, { thorough: true });

@@ -4,8 +4,8 @@ import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import type { Operation, OperationPlan } from '../../messaging/index.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { createServices, fileAt, sameHashes, servicesOf, stage } from './support.js';
 
@@ -62,7 +62,7 @@ test.serial('quorate restore: from a file in hand and from a controller; what it
   const cluster = await startCluster();
   const { api } = cluster;
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
-  const run = (...args: string[]) => runQuorate(['restore', ...args], { env, timeoutMs: 60_000 });
+  const run = (...args: string[]) => callQuorate(['restore', ...args], { env, timeoutMs: 60_000 });
   await createServices(api, 'kept', 3);
   await cluster.agrees();
   const [follower = ''] = await cluster.followers();

@@ -1,7 +1,8 @@
 /** The vocabulary of the tests that restore: a file from a cluster, and the way it goes back. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { type ApiClient, compareModels, type OperationView, type WorkflowParameters } from '../../messaging/index.js';
+import type { ApiClient, OperationView, WorkflowParameters } from '../../messaging/index.js';
+import { compareModels } from '../../messaging/model-comparison.js';
 import { uploadChunkBytesMax } from '../../messaging/schemas/api.js';
 import type { TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';

@@ -2,7 +2,8 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { type Operation, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Operation } from '../../messaging/index.js';
 import { type Command, modelHash } from '../../node/model/index.js';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';
 import { create, leaderOf, propose, startMember, type TestMember } from '../cluster/members.js';

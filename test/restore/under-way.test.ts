@@ -1,6 +1,7 @@
 /** A restore on real processes while clients write, routers follow, and a member is away and comes back. */
 import test from 'ava';
-import { connectRouter, type QuorateEvent } from '../../messaging/index.js';
+import type { QuorateEvent } from '../../messaging/index.js';
+import { connectRouter } from '../../messaging/router/client.js';
 import { byCodeUnit } from '../../node/model/index.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { startCluster } from '../support/cluster.js';

@@ -1,6 +1,8 @@
 /** Whether routers hold what the model holds, at the position that they name: seen while the model goes on changing. */
 import test from 'ava';
-import { entitiesSha256, type ModelReport, QuorateError, type RouterView } from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ModelReport, RouterView } from '../../messaging/index.js';
 import { contains, partOf } from '../../messaging/router/part.js';
 import { RouterArrival } from '../../node/server/routers/index.js';
 import { ModelSource, Replica } from './support/source.js';

@@ -1,7 +1,7 @@
 /** Which lists of controllers are accepted: a table, and generated lists. */
 import test from 'ava';
-import { decideEndpoints, type Endpoint, type EndpointList, type EndpointRule } from '../../messaging/index.js';
-import { asEndpointList, serversOf } from '../../messaging/router/endpoints.js';
+import type { Endpoint, EndpointList } from '../../messaging/index.js';
+import { asEndpointList, decideEndpoints, type EndpointRule, serversOf } from '../../messaging/router/endpoints.js';
 import { initialState, reduce } from '../../messaging/router/router-state.js';
 import { endpointListSchema } from '../../messaging/schemas/router.js';
 import { makeEndpointList } from '../../node/server/routers/index.js';

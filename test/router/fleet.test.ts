@@ -3,7 +3,7 @@
  * `QUORATE_TEST_FLEET=1000 npx ava dist/test/router/fleet.test.js` for a large one; without it a small one runs.
  */
 import test from 'ava';
-import { connectRouter, type RouterClient } from '../../messaging/index.js';
+import { connectRouter, type RouterClient } from '../../messaging/router/client.js';
 import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';

@@ -6,17 +6,8 @@
  */
 import test from 'ava';
 import { toQuorateError } from '../../messaging/errors.js';
-import {
-  comparable,
-  type Entity,
-  type ModelChange,
-  type Position,
-  relateTimelines,
-  type SyncRequest,
-  selectionOf,
-  selects,
-  syncReplySchema,
-} from '../../messaging/index.js';
+import type { Entity, ModelChange } from '../../messaging/index.js';
+import { comparable, type Position, relateTimelines } from '../../messaging/position.js';
 import {
   type Follow,
   type FollowEffect,
@@ -32,6 +23,8 @@ import {
   type SyncOutcome,
 } from '../../messaging/router/follow.js';
 import { RouterModel } from '../../messaging/router/model-view.js';
+import { type SyncRequest, syncReplySchema } from '../../messaging/schemas/router.js';
+import { selectionOf, selects } from '../../messaging/selection.js';
 import { SharedChanges } from '../../node/server/routers/shared-changes.js';
 import { SharedModel } from '../../node/server/routers/shared-model.js';
 import { type Random, seededRandom } from '../support/random.js';

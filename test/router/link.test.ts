@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
-import { openConnection, subjectsOf } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/connection.js';
 import { realClock } from '../../messaging/router/clock.js';
 import { RouterLink } from '../../messaging/router/link.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { startNatsServer } from '../support/nats.js';
 import { clusterName } from './support/fake-cluster.js';
 

@@ -1,8 +1,10 @@
 /** A router's own part of the model: how controllers choose and share it, and how the router applies changes to it. */
 import test from 'ava';
-import { type Entity, selectionOf, selects, syncReplySchema } from '../../messaging/index.js';
+import type { Entity } from '../../messaging/index.js';
 import { RouterModel } from '../../messaging/router/model-view.js';
 import { partAfter, partOf } from '../../messaging/router/part.js';
+import { syncReplySchema } from '../../messaging/schemas/router.js';
+import { selectionOf, selects } from '../../messaging/selection.js';
 import { SharedModel, type Wanted } from '../../node/server/routers/shared-model.js';
 import { type Random, seededRandom } from '../support/random.js';
 import { eventually } from '../support/wait.js';

@@ -4,7 +4,8 @@
  */
 import test from 'ava';
 import type { Msg, NatsConnection } from '../../messaging/connection.js';
-import { type Heartbeat, subjectsOf } from '../../messaging/index.js';
+import type { Heartbeat } from '../../messaging/index.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { createRouterService, type RouterServiceEvent } from '../../node/server/routers/index.js';
 
 const subjects = subjectsOf('test');

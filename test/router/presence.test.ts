@@ -1,6 +1,7 @@
 /** The presence of routers: which changes are published, by which member, and when none may be. */
 import test from 'ava';
-import { type Heartbeat, type HelloRequest, type Position, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Heartbeat, HelloRequest, Position } from '../../messaging/index.js';
 import { Presence, type Standing } from '../../node/server/routers/presence.js';
 
 const options = { heartbeatMs: 1000, heartbeatsMissedMax: 3, reconnectGraceMs: 5000, routersMax: 3 };

@@ -4,7 +4,7 @@
  * does the same with many.
  */
 import test, { type ExecutionContext } from 'ava';
-import { entitiesSha256 } from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
 import { fileAt, stage } from '../restore/support.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';

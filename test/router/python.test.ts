@@ -2,7 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'ava';
-import { connectRouter, entitiesSha256, openConnection, subjectsOf } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/connection.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { connectRouter } from '../../messaging/router/client.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { fileAt, stage } from '../restore/support.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';

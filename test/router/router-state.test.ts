@@ -1,6 +1,8 @@
 /** The conversation of a router with its controllers: hello, waits, heartbeats, alerts. Pure: time is handed in. */
 import test from 'ava';
-import { type EndpointList, type HelloReply, protocolVersion, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { EndpointList, HelloReply } from '../../messaging/index.js';
+import { protocolVersion } from '../../messaging/protocol.js';
 import { routerLimits } from '../../messaging/router/limits.js';
 import {
   initialState,

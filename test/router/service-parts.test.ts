@@ -1,13 +1,12 @@
 /** The parts of the service for routers: shared models and changes, the throttle, the hello. */
 import test from 'ava';
+import type { Entity, Position } from '../../messaging/index.js';
 import {
-  type Entity,
   type HelloRequest,
   helloReplySchema,
-  type Position,
   type SyncReply,
   syncReplySchema,
-} from '../../messaging/index.js';
+} from '../../messaging/schemas/router.js';
 import { answerHello, type HelloFacts } from '../../node/server/routers/hello.js';
 import { makeEndpointList } from '../../node/server/routers/index.js';
 import { SharedChanges } from '../../node/server/routers/shared-changes.js';

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { makeAuthority, makeServerCertificate, serverDays } from '../../console/auth/certificate.js';
-import { runCli } from '../../console/cli/index.js';
+
 import { createApiClient } from '../../messaging/api-client.js';
 import { openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
@@ -13,7 +13,7 @@ import type { EntityChangeEvent } from '../../messaging/schemas/events.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { json, payloadKinds } from '../fuzz/payloads.js';
 import { messageOf } from '../fuzz/sender.js';
-import { checkJsonShape } from '../support/json-shape.js';
+import { callQuorate } from '../support/cli.js';
 import { startNatsServer } from '../support/nats.js';
 import { startQuorate } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
@@ -21,23 +21,7 @@ import { makeStore, type SecuredServer, startSecuredServer } from '../support/se
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 
-interface Finished {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-async function run(...args: readonly string[]): Promise<Finished> {
-  const written = { stdout: '', stderr: '' };
-  const code = await runCli(args, {
-    stdin: process.stdin,
-    stdout: { write: (text) => (written.stdout += text) },
-    stderr: { write: (text) => (written.stderr += text) },
-    env: { XDG_CONFIG_HOME: temporaryDirectory('xdg') },
-  });
-  if (code === 0 && args.includes('--json')) checkJsonShape(args, written.stdout);
-  return { code, ...written };
-}
+const run = (...args: readonly string[]) => callQuorate(args);
 
 const seedPattern = /\bSU[A-Z2-7]{56}\b/;
 

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { Alarms } from '../../node/server/alarms.js';
 import { type BackupOptions, ScheduledBackups } from '../../node/server/leader/backups.js';
 import { createLog } from '../../node/server/log/index.js';

@@ -3,7 +3,10 @@
  * sequence in which a new leader once told all routers of the members as they had been before.
  */
 import test from 'ava';
-import { type EndpointList, endpointListSchema, openConnection, parseJson, subjectsOf } from '../../messaging/index.js';
+import { parseJson } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/connection.js';
+import { type EndpointList, endpointListSchema } from '../../messaging/schemas/router.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import type { ReadCallback } from '../../node/cluster/replica.js';
 import { defaultTiming } from '../../node/cluster/timing.js';
 import type { Leadership, Message } from '../../node/raft/index.js';

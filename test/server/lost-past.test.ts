@@ -1,6 +1,6 @@
 /** The advice for a controller that is out of service for damage. test/e2e/damage.test.ts tests the behaviour. */
 import test from 'ava';
-import { QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { Alarms } from '../../node/server/alarms.js';
 import { LostPast } from '../../node/server/watch/lost-past.js';

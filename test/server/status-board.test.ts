@@ -1,6 +1,6 @@
 /** The status board keeps the newest life of each controller, and notices two processes under one id. */
 import test from 'ava';
-import { subjectsOf } from '../../messaging/index.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import { StatusBoard } from '../../node/server/status-board.js';
 import { nodeStatus } from '../workflows/world.js';
 

@@ -1,7 +1,8 @@
 /** An undo consists of ordinary changes: their content, their order, and their conflicts. */
 import test from 'ava';
+import { QuorateError } from '../../messaging/errors.js';
+import { nthRequestId } from '../../messaging/identifiers.js';
 import type { ApiParsedParams, Entity } from '../../messaging/index.js';
-import { nthRequestId, QuorateError } from '../../messaging/index.js';
 import { type Command, type EntityCommand, prepareImport } from '../../node/model/index.js';
 import { answerHistory } from '../../node/server/api/past-changes.js';
 import { planUndo, runUndo } from '../../node/server/api/undo.js';

@@ -4,8 +4,8 @@
  */
 
 import { toQuorateError } from '../../messaging/errors.js';
-import { isAsked, type Operation, type WorkflowParameters } from '../../messaging/index.js';
 import { supportedVersions } from '../../messaging/protocol.js';
+import { isAsked, type Operation, type WorkflowParameters } from '../../messaging/schemas/operations.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import type { Member } from '../../node/cluster/member.js';
 import type { SnapshotServer } from '../../node/cluster/snapshot-transfer.js';

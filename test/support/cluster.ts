@@ -3,18 +3,11 @@
  * methods express what tests do with them. Like any client, this class learns the controllers' state only over NATS.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
 import type { NatsConnection } from '../../messaging/connection.js';
-import {
-  type ApiClient,
-  type ApiParams,
-  createApiClient,
-  type Entity,
-  type ModelChange,
-  type NodeStatus,
-  type OperationView,
-  openConnection,
-  QuorateError,
-} from '../../messaging/index.js';
+import { openConnection } from '../../messaging/connection.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiParams, Entity, ModelChange, NodeStatus, OperationView } from '../../messaging/index.js';
 import { type NatsServer, startNatsServer } from './nats.js';
 import { quorateMain, type RunningProcess, startProcess, tailOf } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';
@@ -125,6 +118,7 @@ const startTimeoutMs = 30_000;
 const operationTimeoutMs = 60_000;
 const agreeTimeoutMs = 30_000;
 const kinds = ['router', 'service', 'identity', 'policy'] as const;
+const askEveryMs = 100;
 const pageSize = 1000;
 
 interface Managed extends TestProcess {
@@ -337,6 +331,13 @@ class RunningCluster implements TestCluster {
     return met.statuses;
   }
 
+  /** Like `waitUntil`, but asks the members meanwhile, because they publish a new index only once a second. */
+  async #askUntil(condition: (statuses: Statuses) => boolean, what: string, timeoutMs: number): Promise<Statuses> {
+    const ask = () => this.api.collectStatus(askEveryMs, (status) => this.#heard.set(status.node, status));
+    const asking = setInterval(() => ask().catch(() => undefined), askEveryMs);
+    return this.waitUntil(condition, what, timeoutMs).finally(() => clearInterval(asking));
+  }
+
   async #untilHeard(id: string, condition: (status: NodeStatus) => boolean, what: string): Promise<void> {
     await eventually(
       () => {
@@ -376,14 +377,14 @@ class RunningCluster implements TestCluster {
       leaderOf(all) !== undefined &&
       membersOf(all).every(({ raft }) => (raft?.applied ?? 0) >= commit);
     const leftMs = Math.max(0, deadline - performance.now());
-    await this.waitUntil(haveApplied, `all running members to have applied ${commit}`, leftMs);
+    await this.#askUntil(haveApplied, `all running members to have applied ${commit}`, leftMs);
   }
 
   async agrees(timeoutMs = agreeTimeoutMs): Promise<void> {
     const isQuiet = (all: Statuses): boolean => this.#allHeard(all) && leaderOf(all) !== undefined && haveOneLog(all);
     const deadline = performance.now() + timeoutMs;
     for (;;) {
-      const statuses = await this.waitUntil(isQuiet, 'all running members to agree', timeoutMs);
+      const statuses = await this.#askUntil(isQuiet, 'all running members to agree', timeoutMs);
       const ids = membersOf(statuses).map((status) => status.node);
       const models = await Promise.all(ids.map((id) => this.modelOf(id)));
       const different = ids.filter((_, index) => !isDeepStrictEqual(models[index], models[0]));

@@ -3,13 +3,9 @@
  * counts what each router receives: changes tagged `count: N`, each of which must arrive exactly once.
  */
 import { join } from 'node:path';
-import {
-  connectRouter,
-  entitiesSha256,
-  type Position,
-  type RouterChange,
-  type RouterClient,
-} from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import type { Position, RouterChange } from '../../messaging/index.js';
+import { connectRouter, type RouterClient } from '../../messaging/router/client.js';
 import { type Counted, distinct, type FleetOrder, type FleetReport, type FleetSettings } from './fleet.js';
 
 interface Watched {

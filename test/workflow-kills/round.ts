@@ -3,7 +3,7 @@
  * the step runs: it ends as done, or is taken back, or says why not and what to do; it is never half, and writes go on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAsked, isKnown, type OperationView, type StepRecord } from '../../messaging/index.js';
+import { isAsked, isKnown, type OperationView, type StepRecord } from '../../messaging/schemas/operations.js';
 import { workflows } from '../../node/workflows/index.js';
 import { type RunningProcess, startQuorate, tailOf } from '../support/process.js';
 import { eventually, within } from '../support/wait.js';

@@ -1,6 +1,7 @@
 /** How each workflow is asked for on the command line, whom it is about, and what is whole afterwards. */
 import { isDeepStrictEqual } from 'node:util';
-import { type OperationView, supportedVersions, type WorkflowName } from '../../messaging/index.js';
+import type { OperationView, WorkflowName } from '../../messaging/index.js';
+import { supportedVersions } from '../../messaging/protocol.js';
 import type { Launch } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { patienceMs, type World } from './world.js';

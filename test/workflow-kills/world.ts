@@ -1,6 +1,7 @@
 /** A cluster of real processes that workflows are run on again and again, with a client that never stops writing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiParams, type ApiResult, type OperationView, QuorateError } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiParams, ApiResult, OperationView } from '../../messaging/index.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 

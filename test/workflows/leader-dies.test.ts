@@ -1,6 +1,7 @@
 /** The leader dies, is deposed, or loses leadership for a moment, at each action of each workflow: the outcome is whole. */
 import test, { type ExecutionContext } from 'ava';
-import { type Operation, QuorateError, type WorkflowParameters } from '../../messaging/index.js';
+import { QuorateError } from '../../messaging/errors.js';
+import type { Operation, WorkflowParameters } from '../../messaging/index.js';
 import { type Kill, World } from './world.js';
 
 interface Scenario {
@@ -188,7 +189,10 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil,
     const undisturbed = newWorld();
     const expected = (await undisturbed.run(parameters)).state;
     const counts = { strikes: 0, expected: 0, refused: 0 };
+    let wasInFlight = false;
     for (const kill of kills(worthKilling(undisturbed.actionsTaken.length, onlyTheEnd))) {
+      // Without a proposal in flight, losing it would repeat the run that kept it.
+      if (kill.inFlight === 'lost' && !wasInFlight) continue;
       const world = newWorld();
       world.kill = { ...kill, backAfterMs };
       const before = world.configuration;
@@ -211,6 +215,7 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil,
       if (backAfterMs !== undefined) await world.clock.pass(backAfterMs);
       t.true(world.hasQuorum(), `${what}: enough voters are left to decide`);
       t.deepEqual(world.errors, [], what);
+      wasInFlight = world.struckInFlight;
       counts.strikes += Number(world.struck);
     }
     t.true(counts.strikes > 20, `${counts.strikes} times`);

@@ -3,15 +3,15 @@
  * each, elections, learners that catch up at a rate, and a way to kill the leader before or after any of its actions.
  */
 
-import {
-  type IndexType,
-  type Member,
-  type NodeState,
-  type NodeStatus,
-  type Operation,
-  QuorateError,
-  type VersionRange,
-  type WorkflowParameters,
+import { QuorateError } from '../../messaging/errors.js';
+import type {
+  IndexType,
+  Member,
+  NodeState,
+  NodeStatus,
+  Operation,
+  VersionRange,
+  WorkflowParameters,
 } from '../../messaging/index.js';
 import {
   applyBatch,
@@ -105,6 +105,8 @@ export class World {
   term = 1;
   kill: Kill | undefined;
   struck = false;
+  /** Whether a proposal was in flight when the leader was struck. */
+  struckInFlight = false;
   /** Whether commits happen; false: the leader has lost its quorum and does not know yet. */
   committing = true;
   /** Whether a removed member that is there learns of it. */
@@ -278,6 +280,7 @@ export class World {
     const struck = this.leader;
     if (struck === null) return;
     this.struck = true;
+    this.struckInFlight = this.inFlight.length > 0;
     if (kill.how === 'dies') this.controller(struck).alive = false;
     this.loseLeadership(kill.inFlight);
     const others = votersOf(this.configuration).filter((id) => id !== struck && this.controller(id).alive);

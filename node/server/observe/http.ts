@@ -3,7 +3,7 @@
  * reads only the method and path of a request, and changes nothing. There is no authentication: the answers hold no secrets,
  * and the network decides who can reach the port.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { HttpWanted } from '../config.js';
 
@@ -55,6 +55,8 @@ export async function openHttp(wanted: HttpWanted, routes: HttpRoutes): Promise<
 }
 
 function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpServer> {
+  // Importing node:http would also load Node's HTTP client, which makes every start slower.
+  const { createServer } = process.getBuiltinModule('node:http');
   const server = createServer(
     {
       maxHeaderSize: headerBytesMax,

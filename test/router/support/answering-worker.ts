@@ -1,6 +1,7 @@
 /** Answers every hello at once, in a thread of its own: also while the thread that asked stands still. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { openConnection, subjectsOf } from '../../../messaging/index.js';
+import { openConnection } from '../../../messaging/connection.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
 import { clusterName } from './fake-cluster.js';
 
 const connection = await openConnection({ servers: [String(workerData)], name: 'answerer' });

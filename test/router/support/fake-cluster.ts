@@ -3,23 +3,14 @@
  * The leader publishes changes as a controller does; a test may let it forget to.
  */
 import { randomUUID } from 'node:crypto';
+import { parseJson } from '../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../messaging/connection.js';
-import {
-  type Endpoint,
-  type EndpointList,
-  type Entity,
-  entityTypeOfKind,
-  eventSchema,
-  eventSubjectType,
-  type ModelChange,
-  openConnection,
-  parseJson,
-  protocolVersion,
-  type QuorateEvent,
-  subjectsOf,
-  supportedVersions,
-  type VersionRange,
-} from '../../../messaging/index.js';
+import { openConnection } from '../../../messaging/connection.js';
+import type { Endpoint, EndpointList } from '../../../messaging/index.js';
+import { protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../messaging/schemas/events.js';
+import { type Entity, entityTypeOfKind, type ModelChange } from '../../../messaging/schemas/model.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
 import {
   createRouterService,
   makeEndpointList,

@@ -1,13 +1,7 @@
 /** Routers under test on a {@link FakeCluster}, with what they told. */
 import type { ExecutionContext } from 'ava';
-import {
-  connectRouter,
-  type Entity,
-  type RouterAlarm,
-  type RouterChange,
-  type RouterClient,
-  type RouterOptions,
-} from '../../../messaging/index.js';
+import type { Entity, RouterAlarm, RouterChange } from '../../../messaging/index.js';
+import { connectRouter, type RouterClient, type RouterOptions } from '../../../messaging/router/client.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, FakeCluster, type FakeClusterOptions } from './fake-cluster.js';

@@ -1,0 +1,23 @@
+/** Runs commands inside the test's process, for tests with many commands: starting a process costs ten times as much. */
+import { runCli } from '../../console/cli/index.js';
+import { checkJsonShape } from './json-shape.js';
+import type { FinishedProcess, ProcessOptions } from './process.js';
+import { temporaryDirectory } from './temporary-directory.js';
+import { within } from './wait.js';
+
+/** Like `runQuorate`, for commands that end by themselves, and use neither standard input nor the working directory. */
+export async function callQuorate(
+  args: readonly string[],
+  { env, timeoutMs }: Pick<ProcessOptions, 'env'> & { readonly timeoutMs?: number } = {},
+): Promise<FinishedProcess> {
+  const written = { stdout: '', stderr: '' };
+  const running = runCli(args, {
+    stdin: process.stdin,
+    stdout: { write: (text) => (written.stdout += text) },
+    stderr: { write: (text) => (written.stderr += text) },
+    env: { XDG_CONFIG_HOME: temporaryDirectory('config'), ...env },
+  });
+  const code = await within(running, `the end of quorate ${args.join(' ')}`, timeoutMs);
+  if (code === 0 && args.includes('--json')) checkJsonShape(args, written.stdout);
+  return { code, signal: null, ...written };
+}
