@@ -71,6 +71,7 @@ test('a line says when, how grave, what, who, in which term, and with which code
       ...who,
       term: 3,
       code: 'nats-lost',
+      remedy: 'If this continues, check the NATS server and the network.',
       server: 'a:4222',
     },
     { time, level: 'info', message: 'started', ...who, term: 4 },

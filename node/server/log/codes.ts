@@ -49,7 +49,7 @@ export const logCodes = {
   'cannot-go-on': {
     level: 'error',
     meaning: 'The controller has stopped because of an error; the line contains the error and its code.',
-    remedy: 'Follow the remedy in the line, or look the error up in docs/errors.md; then start the controller again.',
+    remedy: 'Fix the cause in the line, then start the controller again.',
   },
   'history-not-written': {
     level: 'warn',
@@ -170,7 +170,7 @@ export const logCodes = {
     level: 'warn',
     meaning:
       'A blank controller that was started with --bootstrap-expect has not joined yet, because a check has failed. The leader tries again.',
-    remedy: 'Follow the remedy in the line, or run the checks with `quorate members join ID --dry-run`.',
+    remedy: 'Run the checks with `quorate members join ID --dry-run`.',
   },
   'operation-trouble': {
     level: 'warn',
@@ -187,7 +187,7 @@ export const logCodes = {
   'models-differ': {
     level: 'error',
     meaning: 'Members have different models at the same position.',
-    remedy: 'See `models-differ` in docs/errors.md, and docs/operations.md.',
+    remedy: 'Find the member in the minority with `quorate verify`, and replace it: docs/operations.md.',
   },
   // storage
   'storage-full': {

@@ -88,9 +88,10 @@ class LineLog implements Log {
   }
 
   #coded(code: WarningCode | FailureCode, message: string, fields: LogFields = {}): void {
-    const { level, repeats = false } = logCode(code);
-    if (repeats) this.#limited(level, message, { code, ...fields });
-    else this.#write(level, message, { code, ...fields });
+    const { level, remedy, repeats = false } = logCode(code);
+    const all = { code, ...fields, remedy: fields['remedy'] ?? remedy };
+    if (repeats) this.#limited(level, message, all);
+    else this.#write(level, message, all);
   }
 
   #limited(level: LogLevel, message: string, fields: LogFields = {}): void {
