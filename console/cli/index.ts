@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { toQuorateError } from '../../messaging/errors.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { type Command, defineGroup, type ExitCode, usageError } from './commands/command.js';
-import { consoleCommand } from './commands/console.js';
+
 import { type Completion, completeWords, type Question } from './commands/help/completion.js';
 import { renderHelp } from './commands/help/help.js';
 import { findCommand, type ParsedLine, parseLine } from './commands/parse.js';
@@ -24,7 +24,7 @@ const exitOnSignal = { SIGINT: 130, SIGTERM: 143 } as const;
 /** Longest lines in help; longer ones are hard to read. */
 const helpWidthMax = 100;
 
-/** Loaded on demand, because the console should start fast and does not need the other commands. */
+/** Loaded on demand, because the console and controllers should start fast, and do not need the other commands. */
 const allCommands = () => import('./commands/index.js');
 type Tree = Pick<Awaited<ReturnType<typeof allCommands>>, 'commands' | 'root'>;
 
@@ -43,7 +43,7 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
   // Until the settings are resolved, errors use the format that the raw words ask for.
   let out = new Output(io, { json: args.includes('--json'), quiet: false, noColor: (io.env['NO_COLOR'] ?? '') !== '' });
   try {
-    const line = readConsoleLine(args) ?? (await readLine(args));
+    const line = (await readAlone(args)) ?? (await readLine(args));
     const { command } = line;
     if (line.wantsVersion) {
       out.print(`quorate ${softwareVersion}`);
@@ -71,16 +71,19 @@ async function readLine(args: readonly string[]): Promise<ParsedLine> {
   return parseLine(args, root, commands);
 }
 
-const rootOfConsole = defineGroup({ path: [], summary: '', examples: [] });
+const emptyRoot = defineGroup({ path: [], summary: '', examples: [] });
 
-/**
- * Reads a command line of the console without loading the other commands. Null for any other command, and for help and errors,
- * which need all of them.
- */
-function readConsoleLine(args: readonly string[]): ParsedLine | null {
-  if (args[0] !== consoleCommand.path[0]) return null;
+async function loadAlone(name: string | undefined): Promise<Command | undefined> {
+  if (name === 'console') return (await import('./commands/console.js')).consoleCommand;
+  return name === 'node' ? (await import('./commands/controller/node.js')).nodeCommand : undefined;
+}
+
+/** Reads a command line without loading the other commands. Null for help and errors, which need all of them. */
+async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
+  const command = await loadAlone(args[0]);
+  if (command === undefined) return null;
   try {
-    const line = parseLine(args, rootOfConsole, [consoleCommand]);
+    const line = parseLine(args, emptyRoot, [command]);
     return line.wantsHelp || line.wantsVersion ? null : line;
   } catch {
     return null;

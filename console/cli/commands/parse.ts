@@ -21,13 +21,13 @@ const secretFlags: ReadonlySet<string> = new Set(['password', 'pass', 'token', '
  * Flags may come before the command, so the parser accepts the flags of all commands first. Flags that the command does not have
  * are refused afterwards.
  */
-export function parseLine(args: readonly string[], root: Command, commands: readonly Command[]): ParsedLine {
+export function splitLine(args: readonly string[], commands: readonly Command[]) {
   const known = new Map<string, Setting<unknown>>();
   for (const each of commands.flatMap(allSettings)) if (each.flag !== undefined) known.set(each.flag, each);
   const settings = [...known.values()];
   const flagsOf = (wanted: (each: Setting<unknown>) => boolean): string[] =>
     settings.filter(wanted).map((each) => each.flag ?? '');
-  const { argv, error } = Parser.detailed([...args], {
+  return Parser.detailed([...args], {
     string: flagsOf((each) => each.placeholder !== undefined),
     boolean: [...flagsOf((each) => each.placeholder === undefined), 'help', 'version'],
     array: flagsOf((each) => each.repeatable === true),
@@ -47,6 +47,10 @@ export function parseLine(args: readonly string[], root: Command, commands: read
       'strip-aliased': true,
     },
   });
+}
+
+export function parseLine(args: readonly string[], root: Command, commands: readonly Command[]): ParsedLine {
+  const { argv, error } = splitLine(args, commands);
   if (error !== null) throw usageError(error.message, '`quorate --help` lists the commands.');
   const { _: words, help, version, ...given } = argv;
   const { command, rest } = findCommand(words.map(String), root, commands);

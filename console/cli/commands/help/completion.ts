@@ -3,6 +3,7 @@
 import type { Asked, Completes, Setting } from '../../config/setting.js';
 import { choice } from '../../config/setting.js';
 import { argument, type Command, defineCommand } from '../command.js';
+import { splitLine } from '../parse.js';
 import { allSettings, childrenOf } from './help.js';
 
 const shells = ['bash', 'zsh', 'fish'] as const;
@@ -133,13 +134,7 @@ function placeOf(
 ): { command: Command; count: number } {
   let command = root;
   let count = 0;
-  for (let index = 0; index < words.length; index += 1) {
-    const word = words[index] ?? '';
-    if (word.startsWith('-')) {
-      const known = commands.flatMap(allSettings).find((each) => namesOf(each).includes(word));
-      if (known?.placeholder !== undefined) index += 1;
-      continue;
-    }
+  for (const word of splitLine(words, commands).argv._) {
     const child = childrenOf(command, commands).find((each) => each.path.at(-1) === word);
     if (child === undefined) count += 1;
     else command = child;
