@@ -4,6 +4,8 @@ import { describeRound } from './report.js';
 import { startChaos } from './rounds.js';
 
 const faultsMs = 20_000;
+/** Clients rest longer than in the long run, because other tests share the processors. */
+const thinkMsMax = 200;
 const given = process.env['CHAOS_SEED'];
 
 test('five controllers on three nats-servers come through killing, pausing and cutting with one history', async (t) => {
@@ -16,7 +18,7 @@ test('five controllers on three nats-servers come through killing, pausing and c
   const chaos = await startChaos(seed, (line) =>
     happened.push(`${((performance.now() - beganAt) / 1_000).toFixed(2)} s  ${line}`),
   );
-  const report = await chaos.round(faultsMs);
+  const report = await chaos.round(faultsMs, thinkMsMax);
   t.log(describeRound(report));
   if (report.problems.length > 0) t.log(happened.join('\n'));
   t.deepEqual(report.problems, []);

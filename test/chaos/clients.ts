@@ -42,7 +42,6 @@ export const entityKind = 'service';
 /** At a time; they are replaced by fresh ones now and then, so that each key's history stays short enough to be judged. */
 const keysAtOnce = 4;
 const freshKeysEveryMs = 4_000;
-const thinkMsMax = 25;
 const calmThinkMsMax = 400;
 /** Most clients wait until all faults of one kind are over; some give up soon, and leave an unknown outcome behind. */
 const patienceMs = 15_000;
@@ -52,7 +51,7 @@ const shortPatienceShare = 0.1;
 const refusals: ReadonlySet<string> = new Set(['already-exists', 'not-found', 'version-mismatch']);
 
 /** One client for each of `apis`. `label` begins every key: keys of two runs on one cluster differ. */
-export function startClients(apis: readonly ApiClient[], label: string, random: Random): Clients {
+export function startClients(apis: readonly ApiClient[], label: string, random: Random, thinkMsMax = 25): Clients {
   const operations: EntityOperation[] = [];
   const acknowledged: Acknowledged[] = [];
   const unexpected: string[] = [];

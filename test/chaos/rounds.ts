@@ -18,7 +18,7 @@ import { planFaults } from './plan.js';
 
 export interface Chaos {
   readonly seed: number;
-  round(faultsMs: number): Promise<RoundReport>;
+  round(faultsMs: number, thinkMsMax?: number): Promise<RoundReport>;
   end(): Promise<void>;
 }
 
@@ -84,7 +84,7 @@ export async function startChaos(seed: number, say: (line: string) => void): Pro
   };
   return {
     seed,
-    round: (faultsMs) => playRound(world, faultsMs),
+    round: (faultsMs, thinkMsMax) => playRound(world, faultsMs, thinkMsMax),
     async end() {
       await Promise.all(connections.map((connection) => connection.close()));
       await cluster.end();
@@ -106,14 +106,14 @@ interface World extends Targets {
   last: Position | null;
 }
 
-async function playRound(world: World, faultsMs: number): Promise<RoundReport> {
+async function playRound(world: World, faultsMs: number, thinkMsMax?: number): Promise<RoundReport> {
   const { cluster, controllers, random, say } = world;
   world.rounds += 1;
   const termBefore = highestTerm(cluster);
   const leaving = random.pick([...controllers]);
   const joining = await startCandidate(world);
 
-  const clients = startClients(world.apis, `k${world.rounds}`, random.fork());
+  const clients = startClients(world.apis, `k${world.rounds}`, random.fork(), thinkMsMax);
   const stopping = new AbortController();
   const membership = sleep(faultsMs / 3).then(() => changeMembers(world, joining, leaving, stopping.signal));
   const { counts, problems: ended } = await carryOut(planFaults(random.fork(), faultsMs), world, say);

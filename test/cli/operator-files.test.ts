@@ -10,6 +10,7 @@ import { commands, root } from '../../console/cli/commands/index.js';
 import { chooseContext, readContexts, withContext } from '../../console/cli/config/contexts.js';
 import { tarOf } from '../../console/cli/output/tar.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { callQuorate } from '../support/cli.js';
 import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
@@ -19,11 +20,12 @@ function home() {
   const directory = temporaryDirectory('contexts');
   const file = path.join(directory, 'quorate', 'contexts.yaml');
   const run = (...args: readonly string[]) => runQuorate(args, { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
-  return { directory, file, run };
+  const call = (...args: readonly string[]) => callQuorate(args, { env: { XDG_CONFIG_HOME: directory } });
+  return { directory, file, run, call };
 }
 
 test('a context is added, used, listed and removed; its file is for its owner alone', async (t) => {
-  const { file, run } = home();
+  const { file, call: run } = home();
   const added = await run(
     'context',
     'add',

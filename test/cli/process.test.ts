@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import test from 'ava';
 import { commands } from '../../console/cli/commands/index.js';
-import { runCli } from '../../console/cli/index.js';
+import { callQuorate } from '../support/cli.js';
 import { startNatsServer } from '../support/nats.js';
 import { runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -27,17 +27,7 @@ test.serial('quorate alone helps, on stdout', async (t) => {
   t.is(stderr, '');
 });
 
-/** Without a process of its own, for what is to be tried of many commands. */
-async function runHere(...args: readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
-  const written = { stdout: '', stderr: '' };
-  const code = await runCli(args, {
-    stdin: process.stdin,
-    stdout: { write: (text) => (written.stdout += text) },
-    stderr: { write: (text) => (written.stderr += text) },
-    env: { XDG_CONFIG_HOME: temporaryDirectory('xdg') },
-  });
-  return { code, ...written };
-}
+const runHere = (...args: readonly string[]) => callQuorate(args);
 
 test.serial('--help works for every command, and `help` shows the same', async (t) => {
   for (const { path: words } of commands.filter((each) => each.path[0] !== 'help')) {
@@ -51,7 +41,7 @@ test.serial('--help works for every command, and `help` shows the same', async (
 
 test.serial('--version and version', async (t) => {
   t.regex((await run('--version')).stdout, /^quorate \d+\.\d+\.\d+\n$/);
-  t.like(JSON.parse((await run('version', '--json')).stdout), { protocol: { min: 1, max: 3 } });
+  t.like(JSON.parse((await runHere('version', '--json')).stdout), { protocol: { min: 1, max: 3 } });
 });
 
 test.serial(
@@ -92,7 +82,7 @@ test.serial('with --json an error is one object on stderr', async (t) => {
 test.serial('2 for a config file that is not valid, naming file and line', async (t) => {
   const file = path.join(temporaryDirectory('config'), 'mine.yaml');
   writeFileSync(file, 'cluster: demo\ntimeuot: 5s\n');
-  const { code, stderr } = await run('status', '--config', file);
+  const { code, stderr } = await runHere('status', '--config', file);
   t.is(code, 2);
   t.is(stderr, `error: ${file}:2: there is no setting "timeuot" (invalid-config)\n  Did you mean "timeout"?\n`);
 });
@@ -116,7 +106,7 @@ test.serial('./quorate.yaml is read where there is no --config', async (t) => {
 });
 
 test.serial('1 where no NATS server answers', async (t) => {
-  const { code, stdout, stderr } = await run('status', '--nats', '127.0.0.1:1', '--timeout', '2s');
+  const { code, stdout, stderr } = await runHere('status', '--nats', '127.0.0.1:1', '--timeout', '2s');
   t.deepEqual([code, stdout], [1, '']);
   t.regex(
     stderr,
@@ -147,22 +137,25 @@ test.serial('two ways to prove who one is are refused, and secrets are not print
 
 test.serial('1 where no controller answers, with what to do', async (t) => {
   const nats = await startNatsServer();
-  const { code, stdout } = await run('status', '--nats', nats.url);
+  const { code, stdout } = await runHere('status', '--nats', nats.url);
   t.is(code, 1);
   t.regex(stdout, /NO CONTROLLER of cluster default heard {2}/, 'and since when is not made up');
-  const listed = await run('model', 'list', 'service', '--nats', nats.url, '--timeout', '2s');
+  const listed = await runHere('model', 'list', 'service', '--nats', nats.url, '--timeout', '2s');
   t.is(listed.code, 1);
   t.regex(listed.stderr, /\(no-responders\)\n {2}Check that controllers run/);
 });
 
 test.serial('a NATS server that wants credentials: refused without them, served with them', async (t) => {
   const nats = await startNatsServer({ config: 'authorization { user: me, password: hunter2 }' });
-  const without = await run('status', '--nats', nats.url);
+  const without = await runHere('status', '--nats', nats.url);
   t.is(without.code, 1);
   t.regex(without.stderr, /\(nats-refused\)/);
   const secret = path.join(temporaryDirectory('secret'), 'password');
   writeFileSync(secret, 'hunter2\n');
-  t.regex((await run('status', '--nats', nats.url, '--user', 'me', '--password-file', secret)).stdout, /NO CONTROLLER/);
+  t.regex(
+    (await runHere('status', '--nats', nats.url, '--user', 'me', '--password-file', secret)).stdout,
+    /NO CONTROLLER/,
+  );
   const byEnvironment = await runQuorate(['status', '--nats', nats.url], {
     env: { ...env, QUORATE_USER: 'me', QUORATE_PASSWORD: 'hunter2' },
   });
@@ -170,7 +163,7 @@ test.serial('a NATS server that wants credentials: refused without them, served 
 });
 
 test.serial('completion scripts are valid for their shells', async (t) => {
-  const { stdout } = await run('completion', 'bash');
+  const { stdout } = await runHere('completion', 'bash');
   t.regex(stdout, /complete -F _quorate quorate/);
   t.is((await run('__complete', 'mem')).stdout, 'members\n');
 });

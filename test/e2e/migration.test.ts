@@ -132,10 +132,8 @@ test.serial(
   async (t) => {
     t.timeout(300_000);
     const load = startLoad(cluster.api, 1, { label: 'load-three' });
-    for (const id of ['n2', 'n3']) {
-      await cluster.startBlank(id);
-      await cluster.join(id);
-    }
+    await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
+    for (const id of ['n2', 'n3']) await cluster.join(id);
     await load.progress(10);
     await cluster.transfer('n2');
     await cluster.kill('n3', 'SIGKILL');

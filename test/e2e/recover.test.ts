@@ -51,7 +51,7 @@ async function becomesRemoved(t: ExecutionContext, cluster: TestCluster, id: str
 }
 
 test.serial(
-  'five members, three lost for good: a survivor goes on; the old majority comes back and is told',
+  'five members, three lost for good: a survivor goes on; a lost and a removed member are told',
   async (t) => {
     t.timeout(180_000);
     const cluster = await startCluster({ controllers: 5, routers: 1 });
@@ -71,19 +71,16 @@ test.serial(
     // A removed member stops taking part in the old log too.
     await becomesRemoved(t, cluster, 'n5');
 
-    // One of the lost comes back alone; then, with the recovered side away, a majority of the old.
+    // One of the lost comes back. The next test brings back a majority.
     await cluster.restart('n1');
     await becomesRemoved(t, cluster, 'n1');
-    await cluster.restart('n2');
-    await cluster.restart('n3');
-    await becomesRemoved(t, cluster, 'n2');
-    await becomesRemoved(t, cluster, 'n3');
+
     await leads(cluster, 'n4');
     const late = await write(cluster, 'late', 5);
 
     // The removal is durable: they start as removed without hearing another controller.
     await cluster.stop('n4');
-    await Promise.all([cluster.stop('n2'), cluster.stop('n3'), cluster.restart('n1'), cluster.restart('n5')]);
+    await Promise.all([cluster.restart('n1'), cluster.restart('n5')]);
     await cluster.waitUntil(
       (statuses) => ['n1', 'n5'].every((id) => statuses.get(id)?.state === 'removed'),
       'both to start as removed',

@@ -5,6 +5,7 @@ import { lockDirectory, openStorage } from '../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from '../cluster/situations.js';
 import { bytesOf } from '../operator/directories.js';
 import { begin, write } from '../storage/storage-contract.js';
+import { callQuorate } from '../support/cli.js';
 import { type NatsServer, startNatsServer } from '../support/nats.js';
 import { runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -68,7 +69,7 @@ for (const rule of startRules) {
     const args = argumentsFor(situation, directory);
     if (typeof outcome !== 'string') {
       const before = bytesOf(directory, (path) => /-shm$|^lock\.db/.test(path));
-      const { code, stderr } = await runQuorate(args, { timeoutMs: 60_000 });
+      const { code, stderr } = await (args[0] === 'node' ? runQuorate : callQuorate)(args, { timeoutMs: 60_000 });
       t.is(code, outcome.code === 'invalid-config' ? 2 : 1, stderr);
       t.true(stderr.includes(`(${outcome.code})`), stderr);
       t.deepEqual(
@@ -77,7 +78,7 @@ for (const rule of startRules) {
         'it was refused untouched',
       );
     } else if (outcome === 'recover') {
-      const { code, stdout, stderr } = await runQuorate(args, { timeoutMs: 60_000 });
+      const { code, stdout, stderr } = await callQuorate(args, { timeoutMs: 60_000 });
       t.is(code, 0, stderr);
       t.regex(stdout, /recommended/);
     } else {

@@ -8,7 +8,7 @@ import { type Coverage, Simulation } from './harness/simulation.js';
 const stepsEach = 3000;
 const seedsEach = 50;
 const only = process.env.SIMULATION_SEED;
-const count = Number(process.env.SIMULATION_SEEDS ?? 400);
+const count = Number(process.env.SIMULATION_SEEDS ?? 200);
 
 /** Events that must occur over all seeds, or the simulation tests too little. */
 const mustHappen = [

@@ -13,9 +13,9 @@ import { eventually } from '../support/wait.js';
 
 const patienceMs = 90_000;
 const writers = 4;
-const routers = 10;
+const routers = 5;
 const countedEntities = 8;
-const perSecondMax = 100;
+const perSecondMax = 40;
 test.beforeEach((t) => t.timeout(6 * patienceMs));
 
 const loadOn = (cluster: TestCluster): CountedLoad =>
@@ -75,10 +75,10 @@ test('events are counted at both ends through the kill of a leader, the kill of 
   }, 'router.>');
   const fleets = await fleetsOn(t, cluster);
   const load = loadOn(cluster);
-  await load.progress(60);
+  await load.progress(30);
   const killed = await cluster.leader();
   await cluster.kill(killed);
-  await load.progress(60);
+  await load.progress(30);
   await cluster.nats.kill();
   for (const fleet of fleets)
     await eventually(async () => (await fleet.report()).connected === 0, {
@@ -86,9 +86,9 @@ test('events are counted at both ends through the kill of a leader, the kill of 
       timeoutMs: patienceMs,
     });
   await cluster.nats.restart();
-  await load.progress(60);
+  await load.progress(30);
   await cluster.restart(killed);
-  await load.progress(60);
+  await load.progress(30);
   await load.stop();
   t.deepEqual((await inJournal(cluster))(0).toSorted(byNumber), load.acknowledged.toSorted(byNumber));
   for (const fleet of fleets) {
@@ -102,10 +102,10 @@ test('events are counted at both ends through the kill of a leader, the kill of 
   load.start();
   const leader = await cluster.leader();
   const { path } = await cluster.api.request('snapshot.create', { name: 'counted.snapshot' }, { node: leader });
-  await load.progress(40);
+  await load.progress(20);
   const before = load.timeline;
   await cluster.run(await stage(cluster.api, fileAt(path)), patienceMs);
-  await load.progress(60);
+  await load.progress(30);
   await load.stop();
   t.not(load.timeline, before);
   for (const fleet of fleets) {

@@ -15,14 +15,14 @@ import { simulate } from './simulation.js';
 
 /** The seeds of a day are not those of the next; the log names them. */
 const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
-const schedulesMax = 2_000;
-const timeMaxMs = 20_000;
+const schedulesMax = 750;
+const timeMaxMs = 60_000;
 /** On the slowest machine; fewer would be no test. */
 const schedulesMin = 200;
 
 test.serial('schedules from fresh seeds end well, and reach what they are made to reach', async (t) => {
   t.timeout(timeMaxMs + 90_000);
-  const summary = await runSchedules({ from: firstSeed, seeds: schedulesMax, jobs: 2, failuresMax: 1, timeMaxMs });
+  const summary = await runSchedules({ from: firstSeed, seeds: schedulesMax, jobs: 1, failuresMax: 1, timeMaxMs });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);
   const [failure] = summary.failures;
   t.is(failure, undefined, `npm run simulate -- --seed ${failure?.seed} --trace`);

@@ -197,7 +197,7 @@ class RunningCluster implements TestCluster {
       return;
     }
     // The first release knows no other way.
-    const joined = this.options.joined === true || this.options.launch !== undefined || controllers === 1;
+    const joined = this.options.joined === true || this.options.launch?.main !== undefined || controllers === 1;
     await (joined ? this.#joinOneByOne(ids) : this.#beginTogether(ids));
     await this.agrees();
     await Promise.all(Array.from({ length: routers }, (_, index) => this.startRouter(`r${index + 1}`)));
