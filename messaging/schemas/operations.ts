@@ -90,7 +90,7 @@ export function isDangerous(workflow: WorkflowName): boolean {
 }
 
 export const findingSchema = z.object({
-  /** Stable name of the check, e.g. `candidate-is-blank`. */
+  /** Stable name of the check, e.g. `candidate-blank`. */
   check: z.string(),
   outcome: orNewer(z.enum(['ok', 'warn', 'fail'])),
   sentence: z.string(),

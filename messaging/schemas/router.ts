@@ -144,7 +144,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     v: messageVersionSchema,
     what: z.literal('model'),
     controller: identifierSchema,
-    /** Equal on all pages of one model. */
+    /** Position of the answering model; equal on all its pages. */
     position: positionSchema,
     entities: z.array(entitySchema),
     /** Null on the last page. */

@@ -50,17 +50,7 @@ const alone = {
   impact: () => impactOf(1, 1),
 } as const;
 
-/** A question answered without a leader's facts, by the controller or command that begins the history. */
-export interface Question {
-  readonly name: string;
-  readonly question: string;
-}
-
-export interface BeginningWorkflow<Parameters extends Beginning = Beginning> extends Workflow<Parameters> {
-  readonly questions: readonly Question[];
-}
-
-const recover: BeginningWorkflow<ParametersOf<'recover'>> = {
+const recover: Workflow<ParametersOf<'recover'>> = {
   ...alone,
   name: 'recover',
   example: { workflow: 'recover', node: 'ID', leaveBehind: [] },
@@ -69,19 +59,6 @@ const recover: BeginningWorkflow<ParametersOf<'recover'>> = {
   controller: ({ node }) => node,
   summary:
     'Continues with one survivor on a new timeline after the quorum was lost for good: `quorate recover`. There is no leader, so the survivor runs it, and its record begins with the new timeline.',
-  questions: [
-    { name: 'quorum-is-lost', question: 'Are there no leader and no quorum?' },
-    { name: 'is-a-voter', question: 'Is the survivor a voter with a model?' },
-    {
-      name: 'holds-the-newest',
-      question: 'Does no other reachable controller have newer entries, except those named with --leave-behind?',
-    },
-    { name: 'others-promise', question: 'Have all other reachable controllers promised not to recover themselves?' },
-    {
-      name: 'acknowledged-kept',
-      question: 'Does a reachable voter have every acknowledged write?',
-    },
-  ],
   steps: [
     { ...backUp, noReturn: noWayBack },
     committed('apply-log', (target) => `Apply the whole log of ${target}`),
@@ -89,7 +66,7 @@ const recover: BeginningWorkflow<ParametersOf<'recover'>> = {
   ],
 };
 
-const newCluster: BeginningWorkflow<ParametersOf<'new-cluster'>> = {
+const newCluster: Workflow<ParametersOf<'new-cluster'>> = {
   ...alone,
   name: 'new-cluster',
   example: { workflow: 'new-cluster', node: 'ID', sha256: '', sizeBytes: 1, name: 'FILE' },
@@ -98,18 +75,10 @@ const newCluster: BeginningWorkflow<ParametersOf<'new-cluster'>> = {
   controller: ({ node }) => node,
   summary:
     'Creates a new cluster from a snapshot after the old cluster was lost: `quorate restore --from FILE`, or `quorate node --restore-from FILE`. Its record begins with the new cluster.',
-  questions: [
-    {
-      name: 'file-is-whole',
-      question: 'Do the checksums of the file match, and does this version know all kinds in it?',
-    },
-    { name: 'directory-is-blank', question: 'Is the data directory blank?' },
-    { name: 'no-such-cluster', question: 'Is there no other cluster with this name?' },
-  ],
   steps: [committed('take-entities', () => 'Copy the entities of the file, and verify them again'), beginTimeline],
 };
 
-export const beginnings: { readonly [Name in Beginning['workflow']]: BeginningWorkflow } = {
+export const beginnings: { readonly [Name in Beginning['workflow']]: Workflow } = {
   recover,
   'new-cluster': newCluster,
 };

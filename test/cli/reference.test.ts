@@ -1,21 +1,11 @@
-/** Help and docs list exactly the options that the commands take. */
-import { readFileSync } from 'node:fs';
+/** Rules that hold for all commands and their settings. */
+
 import test from 'ava';
 import { allSettings } from '../../console/cli/commands/help/help.js';
 import { commands } from '../../console/cli/commands/index.js';
 import { jsonOutputs } from '../../console/cli/output/json-output.js';
 import { isDangerous, type WorkflowName } from '../../messaging/schemas/operations.js';
 import { byCodeUnit } from '../../node/model/index.js';
-import { jsonDocumentFile, renderJsonDocument } from './json-document.js';
-import { referenceFile, renderReference } from './reference.js';
-
-test('docs/cli.md is what the commands say; else run: npx node dist/test/cli/write-reference.js', (t) => {
-  t.is(readFileSync(referenceFile, 'utf8'), renderReference());
-});
-
-test('docs/json.md is what the schemas say; else run: npx node dist/test/cli/write-reference.js', (t) => {
-  t.is(readFileSync(jsonDocumentFile, 'utf8'), renderJsonDocument());
-});
 
 test('every command that prints JSON has a schema for it, and no other has', (t) => {
   const printing = commands.filter((each) => each.jsonShape !== undefined).map((each) => each.path.join(' '));

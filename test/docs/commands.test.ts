@@ -70,10 +70,7 @@ test('the look for what is not taken finds it', (t) => {
 });
 
 test('every command line of the documents is one', (t) => {
-  // The reference is made from the commands themselves, with words that stand for others.
-  const lines = documents()
-    .filter(({ name }) => name !== 'docs/cli.md')
-    .flatMap(linesIn);
+  const lines = documents().flatMap(linesIn);
   t.true(lines.length > 50, `${lines.length} lines`);
   for (const { where, line } of lines) t.is(refusalOfLine(line), null, `${where}: ${line}`);
 });

@@ -2,15 +2,12 @@
  * `npm run docs`: writes the documents, and the parts of documents, that are made from the code. With `--examples` the
  * examples of the protocol are captured anew, with `--pictures` the pictures are taken anew: both from a real cluster.
  */
-import { execFileSync } from 'node:child_process';
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../support/checkout.js';
 import { readOptions } from '../support/options.js';
 import { writeDocuments } from './documents.js';
-
-/** Each writes a document of its own, beside whose tests it stands. */
-const writers = ['cli/write-reference', 'console/write-documentation', 'workflows/write-documentation'];
 
 const given = readOptions(
   {
@@ -35,7 +32,7 @@ if (given.examples) {
   console.log('wrote the examples of docs/protocol.md');
 }
 for (const name of writeDocuments()) console.log(`wrote ${name}`);
-for (const writer of writers) execFileSync(process.execPath, [path.join(checkoutRoot, 'dist', 'test', `${writer}.js`)]);
+
 if (given.pictures) {
   const { takePictures } = await import('./pictures.js');
   await takePictures();

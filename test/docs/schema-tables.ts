@@ -95,7 +95,7 @@ export class SchemaTables {
       const { inner, orNull } = withoutNull(field);
       const optional =
         node.required?.includes(name) === true ? '' : field.default === undefined ? 'may be left out' : '';
-      const comment = this.#comments.get(`${source}.${name}`) ?? '';
+      const comment = this.#comments.get(`${source}.${prefix.replaceAll('[]', '')}${name}`) ?? '';
       const preset = field.default === undefined ? '' : `default ${code(JSON.stringify(field.default))}`;
       const given = optional === '' ? preset : optional;
       const said = comment === '' || given === '' ? `${comment}${given}` : `${comment.replace(/\.$/, '')} (${given})`;
@@ -168,7 +168,7 @@ export function link(title: string): string {
   return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
 }
 
-/** The comments above the fields, by `schema.field`. They are read from the source, so that each is written once. */
+/** The comments above the fields, by `schema.outer.inner`. They are read from the source, so that each is written once. */
 function commentsInSchemas(): ReadonlyMap<string, string> {
   const messaging = path.join(checkoutRoot, 'messaging');
   const files = [
@@ -181,10 +181,16 @@ function commentsInSchemas(): ReadonlyMap<string, string> {
   for (const file of files) {
     let schema = '';
     let comment = '';
+    let fields: { readonly indent: number; readonly name: string }[] = [];
     for (const line of readFileSync(file, 'utf8').split('\n')) {
       schema = /^(?:export )?const (\w+) = /.exec(line)?.[1] ?? /^ {2}'([\w.]+)': \{$/.exec(line)?.[1] ?? schema;
-      const field = /^\s+(\w+): /.exec(line)?.[1];
-      if (field !== undefined && comment !== '') found.set(`${schema}.${field}`, comment);
+      const indent = line.search(/\S/);
+      // A comment belongs to the field at its own depth, not to a nested one of the same name.
+      if (indent !== -1) fields = fields.filter((each) => each.indent < indent);
+      const name = /^\s+(\w+):/.exec(line)?.[1];
+      if (name !== undefined) fields.push({ indent, name });
+      if (name !== undefined && comment !== '')
+        found.set([schema, ...fields.map((each) => each.name)].join('.'), comment);
       comment = /^\s+\/\*\* (.*) \*\/$/.exec(line)?.[1]?.replace(/\{@link (\w+)\}/g, '`$1`') ?? '';
     }
   }

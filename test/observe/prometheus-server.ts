@@ -7,7 +7,7 @@ import { toolPath } from '../support/checkout.js';
 import { type RunningProcess, startProcess, tailOf } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
-import { rulesPath } from './metrics-document.js';
+import { rulesPath } from './alert-rules.js';
 
 export interface Alert {
   readonly name: string;

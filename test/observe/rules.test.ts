@@ -7,8 +7,8 @@ import * as z from 'zod';
 import { metrics } from '../../node/server/observe/metrics.js';
 import { findTool, toolPath } from '../support/checkout.js';
 import { runProcess } from '../support/process.js';
+import { alertRules, rulesPath } from './alert-rules.js';
 import { dashboardPanels } from './dashboard.js';
-import { alertRules, rulesPath } from './metrics-document.js';
 
 const rulesTestPath = path.join(path.dirname(rulesPath), 'quorate.rules.test.yaml');
 

@@ -1,6 +1,7 @@
 /** Each check, made to pass, to warn and to fail by the facts alone. */
 import test from 'ava';
 import { byCodeUnit } from '../../node/model/index.js';
+import { beginnings } from '../../node/workflows/beginnings.js';
 import { evaluate, workflows } from '../../node/workflows/index.js';
 import {
   all,
@@ -56,3 +57,16 @@ for (const name of Object.keys(all)) {
     t.is(alone?.finding.outcome, outcomes.has('fail') ? 'fail' : 'warn');
   });
 }
+
+test('no name of a check, step or verification stands for two things', (t) => {
+  const parts = [...Object.values(workflows), ...Object.values(beginnings)].flatMap((workflow) => [
+    ...workflow.checks.map(({ name, remedy }) => [name, remedy] as const),
+    ...[...workflow.steps, ...workflow.verifications].map(
+      // The same part may be about the new controller (NEW) or about the workflow's target (ID).
+      ({ name, title }) => [name, title('ID', workflow.example).replaceAll('NEW', 'ID')] as const,
+    ),
+  ]);
+  t.true(parts.length > 40);
+  const meanings = new Map(parts);
+  for (const [name, meaning] of parts) t.is(meaning, meanings.get(name) ?? '', name);
+});

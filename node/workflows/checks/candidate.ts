@@ -41,7 +41,6 @@ function ofCandidate(
 
 export const candidateReachable: Check = {
   name: 'candidate-reachable',
-  question: 'Does the candidate answer?',
   remedy:
     'Start the controller with this cluster name and NATS server; `quorate status` lists all reachable controllers.',
   ofCandidate: true,
@@ -53,7 +52,6 @@ export const candidateReachable: Check = {
 
 export const candidateNotMember: Check = {
   name: 'candidate-not-member',
-  question: 'Is the candidate not a member yet?',
   remedy: 'There is nothing to do: `quorate members` lists the members.',
   ofCandidate: true,
   answer: (facts, { target, parameters }) => {
@@ -68,7 +66,6 @@ export const candidateNotMember: Check = {
 
 export const candidateIdUnused: Check = {
   name: 'candidate-id-unused',
-  question: 'Is the id new, and not that of a removed member?',
   remedy:
     'Removed ids are never used again. Stop the controller, start it with a new --id, and join that id. If its directory is not blank, run `quorate reset --data-dir DIR` first.',
   ofCandidate: true,
@@ -80,7 +77,6 @@ export const candidateIdUnused: Check = {
 
 export const candidateBlank = ofCandidate({
   name: 'candidate-blank',
-  question: 'Is the candidate blank?',
   remedy: 'Stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap.',
   judge: (candidate, facts, { target }) => {
     switch (candidate.state) {
@@ -111,7 +107,6 @@ export const candidateBlank = ofCandidate({
 
 export const candidateCluster = ofCandidate({
   name: 'candidate-cluster',
-  question: 'Is the candidate configured for this cluster?',
   remedy: 'Start it with the name of this cluster, on an empty data directory.',
   judge: (candidate, facts, { target }) => {
     if (candidate.cluster !== facts.cluster)
@@ -124,7 +119,6 @@ export const candidateCluster = ofCandidate({
 
 export const candidateAlone: Check = {
   name: 'candidate-id-unique',
-  question: 'Is the candidate the only process with its id?',
   remedy: 'Stop one of them, or give it another id.',
   ofCandidate: true,
   answer: ({ heard }, { target }) =>
@@ -135,7 +129,6 @@ export const candidateAlone: Check = {
 
 export const candidateNameUnique = ofCandidate({
   name: 'candidate-name-unique',
-  question: 'Is the name of the candidate unique?',
   remedy: 'Give the candidate another name.',
   judge: (candidate, { members }, { target }) => {
     const holder = members.find(({ id, name }) => name === candidate.name && id !== target);
@@ -147,7 +140,6 @@ export const candidateNameUnique = ofCandidate({
 
 export const candidateVersion = ofCandidate({
   name: 'candidate-version',
-  question: 'Does the candidate support the protocol versions of the members?',
   remedy: 'Install the version of the members on the candidate.',
   judge: (candidate, { leader, members }, { target }) => {
     const strangers = [leader, ...members].filter(
@@ -166,7 +158,6 @@ export const candidateVersion = ofCandidate({
 
 export const candidateFeatures = ofCandidate({
   name: 'candidate-features',
-  question: 'Does the candidate support the features that the cluster uses?',
   remedy: 'Install the version of the members on the candidate. An enabled feature is never disabled again.',
   judge: (candidate, { gates }, { target }) => {
     const beyond = gatesBeyond(gates, candidate.protocol);
@@ -182,7 +173,6 @@ export const candidateFeatures = ofCandidate({
 
 export const candidateClock = ofCandidate({
   name: 'candidate-clock',
-  question: 'Is the clock of the candidate close to that of the leader (measured)?',
   remedy: 'Synchronise both clocks with NTP.',
   judge: ({ clockOffsetMs }, _facts, { target }) => {
     const offset = Math.abs(clockOffsetMs);
@@ -194,7 +184,6 @@ export const candidateClock = ofCandidate({
 
 export const candidateDiskSpace = ofCandidate({
   name: 'candidate-disk-space',
-  question: 'Does the candidate have enough disk space for the model, the log and an incoming snapshot?',
   remedy: 'Free or add disk space where its data directory is.',
   judge: ({ diskFreeBytes }, { leader }) => {
     const needed = Math.max(diskFreeMinBytes, leader.dataBytes * diskFactor);
@@ -206,7 +195,6 @@ export const candidateDiskSpace = ofCandidate({
 
 export const candidateDiskLatency = ofCandidate({
   name: 'candidate-disk-latency',
-  question: 'Is the disk of the candidate fast enough (measured there)?',
   remedy: 'Use a faster disk, or stop other programs that write to this one.',
   judge: ({ syncLatencyMs }) => {
     const said = `a write with a sync takes ${milliseconds(syncLatencyMs)}`;
@@ -217,7 +205,6 @@ export const candidateDiskLatency = ofCandidate({
 
 export const candidateNatsLatency = ofCandidate({
   name: 'candidate-nats-latency',
-  question: 'Is the NATS round trip to the candidate short enough (measured)?',
   remedy: 'Connect it to a NATS server closer to the members.',
   judge: ({ natsRoundTripMs }) => {
     const said = `a round trip over NATS takes ${milliseconds(natsRoundTripMs)}`;
@@ -228,7 +215,6 @@ export const candidateNatsLatency = ofCandidate({
 
 export const candidateMaxPayload = ofCandidate({
   name: 'candidate-max-payload',
-  question: 'Does the NATS server of the candidate accept the largest messages of the members?',
   remedy: `Set max_payload of that NATS server to at least ${maxPayloadNeededBytes} bytes (the default is 1 MiB).`,
   judge: ({ maxPayloadBytes }) => {
     const said = `its NATS server accepts messages of up to ${bytes(maxPayloadBytes)}, ${bytes(maxPayloadNeededBytes)} are needed`;
@@ -238,7 +224,6 @@ export const candidateMaxPayload = ofCandidate({
 
 export const candidateCredentials = ofCandidate({
   name: 'candidate-credentials',
-  question: 'Do the credentials of the candidate allow all subjects of a member (tried)?',
   remedy: 'Grant its NATS user the subjects that docs/protocol.md lists for a controller.',
   judge: ({ deniedSubjects }, _facts, { target }) => {
     if (deniedSubjects === null)

@@ -6,8 +6,7 @@ import type { Facts } from '../facts.js';
 export interface Check {
   /** Stable name, which scripts and documentation use. */
   readonly name: string;
-  /** The question, for people. */
-  readonly question: string;
+
   /** The remedy, unless the answer brings a better one. */
   readonly remedy: string;
   /** Whether the check is about the new member, and not the target of the workflow. */

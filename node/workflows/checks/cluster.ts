@@ -9,7 +9,6 @@ export const votersSensibleMax = 7;
 
 export const leaderCommittedInTerm: Check = {
   name: 'leader-committed-in-term',
-  question: 'Has the leader committed an entry in its term?',
   remedy: 'Wait a moment. If this continues, the leader does not reach a quorum: `quorate members`.',
   answer: ({ leader }) =>
     leader.committedInTerm
@@ -19,7 +18,6 @@ export const leaderCommittedInTerm: Check = {
 
 export const quorumHealthy: Check = {
   name: 'quorum-healthy',
-  question: 'Is a quorum of the voters healthy, and can it store entries?',
   remedy: 'First start the unreachable voters, and free space on full disks: `quorate status`.',
   answer: (facts) => {
     const now = impactNow(facts);
@@ -34,7 +32,6 @@ export const quorumHealthy: Check = {
 
 export const noChangePending: Check = {
   name: 'no-change-pending',
-  question: 'Is the last membership change finished?',
   remedy: 'Wait until it is finished: `quorate members`.',
   answer: ({ leader }) =>
     leader.changePending ? fail('a membership change is not finished yet') : ok('no membership change is pending'),
@@ -42,7 +39,6 @@ export const noChangePending: Check = {
 
 export const noOperationRunning: Check = {
   name: 'no-operation-running',
-  question: 'Is no other operation running?',
   remedy: 'Wait until it ends, or watch it: `quorate operations watch ID`.',
   answer: ({ running }) =>
     running === null
@@ -55,7 +51,6 @@ export const noOperationRunning: Check = {
 
 export const noTransferRunning: Check = {
   name: 'no-transfer-running',
-  question: 'Is no leadership transfer in progress?',
   remedy: 'Wait a moment, then try again.',
   answer: ({ leader }) =>
     leader.transferringTo === null
@@ -66,7 +61,6 @@ export const noTransferRunning: Check = {
 /** Fails if there are two clusters with one name, for example because controllers formed their own beside the real one. */
 export const oneCluster: Check = {
   name: 'one-cluster',
-  question: 'Is there no other cluster with this name?',
   remedy:
     'Find out which cluster is the right one. Stop the controllers of the other one, make them blank with `quorate reset --data-dir DIR`, and join them.',
   answer: (facts) => {
@@ -82,7 +76,6 @@ export const oneCluster: Check = {
 /** All members share the model's timeline; a different one means that somebody restored a single member. */
 export const oneTimeline: Check = {
   name: 'one-timeline',
-  question: 'Are all reachable members on the same timeline?',
   remedy:
     'Remove the member whose timeline differs, make it blank with `quorate reset --data-dir DIR`, and join it under a new id.',
   answer: (facts, { target, parameters }) => {
@@ -108,7 +101,6 @@ export const oneTimeline: Check = {
 
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
-  question: 'Will there be an odd number of voters, and not too many?',
   remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than one voter fewer.',
   answer: (facts, { after: { voters } }) => {
     const before = impactNow(facts);

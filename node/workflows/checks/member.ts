@@ -21,7 +21,6 @@ const routersNamedMax = 5;
 
 export const targetIsMember: Check = {
   name: 'target-is-member',
-  question: 'Is it a member?',
   remedy: 'See the members: `quorate members`.',
   answer: (facts, { target }) => {
     if (isMemberNow(facts, target))
@@ -34,7 +33,6 @@ export const targetIsMember: Check = {
 
 export const targetPreferred: Check = {
   name: 'target-preferred',
-  question: 'Will it stay the leader?',
   remedy: 'To keep it as the leader, start it with the highest `--priority`.',
   answer: (facts, { target }) => {
     const priorityOf = (id: string): number => heardOf(facts, id)?.status.priority ?? 0;
@@ -49,7 +47,6 @@ export const targetPreferred: Check = {
 
 export const targetIsLearner: Check = {
   name: 'target-is-learner',
-  question: 'Is it a learner?',
   remedy: 'See the members: `quorate members`.',
   answer: ({ configuration }, { target }) => {
     if (configuration.learners.includes(target)) return ok(`${target} is a learner`);
@@ -61,7 +58,6 @@ export const targetIsLearner: Check = {
 
 export const targetDecides: Check = {
   name: 'target-decides',
-  question: 'Is it a voter?',
   remedy: 'See the members: `quorate members`.',
   answer: ({ configuration }, { target }) => {
     if (configuration.voters.includes(target)) return ok(`${target} is a voter`);
@@ -73,7 +69,6 @@ export const targetDecides: Check = {
 
 export const votersRemain: Check = {
   name: 'voters-remain',
-  question: 'Will at least one voter remain?',
   remedy: 'Join another controller as a voter first: `quorate members join ID`.',
   answer: (_facts, { after: { voters } }) => {
     return voters === 0
@@ -84,7 +79,6 @@ export const votersRemain: Check = {
 
 export const quorumAfter: Check = {
   name: 'quorum-after',
-  question: 'Will a quorum of the voters be healthy afterwards?',
   remedy: 'First start unreachable voters and free space on full disks, or remove those voters.',
   answer: (facts, { after, target }) => {
     const said = `afterwards ${quorumInWords(after)}${unableVoters(facts, target)}`;
@@ -94,7 +88,6 @@ export const quorumAfter: Check = {
 
 export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
-  question: 'Are the other voters a quorum while it is stopped?',
   remedy: 'First start the unreachable voters, or free space on their disks. Without a quorum, writes stop.',
   answer: (facts, { target }) => {
     const voters = votersOf(facts.configuration);
@@ -110,7 +103,6 @@ export const quorumWithoutIt: Check = {
 
 export const failuresSurvived: Check = {
   name: 'failures-survived',
-  question: 'How many failures does the cluster survive before and after?',
   remedy: 'Join another voter before or soon after: `quorate members join ID`.',
   answer: (facts, { after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
@@ -121,7 +113,6 @@ export const failuresSurvived: Check = {
 
 export const leaderTransferable: Check = {
   name: 'leader-transferable',
-  question: 'If it leads, is there a healthy voter that can take over first?',
   remedy: 'Start another voter, or wait until one has caught up.',
   answer: (facts, { target, after }) => {
     if (target !== facts.leader.id) return ok(`${target} does not lead`);
@@ -138,7 +129,6 @@ export const leaderTransferable: Check = {
 /** A committed entry is held by a quorum that may include this member. Checks that a quorum holds it without this one, too. */
 export const newestStateKept: Check = {
   name: 'newest-state-kept',
-  question: 'Do the other voters have all committed entries?',
   remedy: 'Wait until the other voters have caught up: `quorate members`.',
   answer: (facts, { target }) => {
     const { commit, id } = facts.leader;
@@ -155,7 +145,6 @@ export const newestStateKept: Check = {
 
 export const targetReachable: Check = {
   name: 'target-reachable',
-  question: 'Is it reachable, so that it learns of its removal?',
   remedy: 'Do not start it again with its old data. If you do, the members refuse it and tell it that it was removed.',
   answer: (facts, { target }) => {
     const heard = heardOf(facts, target);
@@ -168,7 +157,6 @@ export const targetReachable: Check = {
 
 export const routersKeepController: Check = {
   name: 'routers-keep-a-controller',
-  question: 'Do the routers know the remaining controllers?',
   remedy: 'Wait a moment, then check `quorate routers`. Until then, these routers may know only this controller.',
   answer: ({ routers, endpointsIndex }) => {
     const behind = routers.filter((router) => router.endpointsIndex === null || router.endpointsIndex < endpointsIndex);
@@ -190,7 +178,6 @@ export const routersKeepController: Check = {
 
 export const targetIsVoter: Check = {
   name: 'target-is-voter',
-  question: 'Is there a voter that can become the leader?',
   remedy: 'Name a voter: `quorate members` lists them.',
   answer: (facts, { target, parameters }) => {
     if (target === '')
@@ -208,7 +195,6 @@ export const targetIsVoter: Check = {
 
 export const targetNotLeader: Check = {
   name: 'target-not-leader',
-  question: 'Is it not the leader already?',
   remedy: 'There is nothing to do.',
   answer: ({ leader }, { target }) =>
     leader.id === target ? fail(`${target} leads already`) : ok(`${leader.id} leads now`),
@@ -216,7 +202,6 @@ export const targetNotLeader: Check = {
 
 export const targetHealthy: Check = {
   name: 'target-healthy',
-  question: 'Is it healthy: reachable from the leader, with free disk space?',
   remedy: 'Start it, free space on its disk, or choose another voter.',
   answer: (facts, { target }) => {
     const inability = inabilityIn(facts, target);
@@ -229,7 +214,6 @@ export const targetHealthy: Check = {
 
 export const targetCaughtUp: Check = {
   name: 'target-caught-up',
-  question: 'Has it caught up with the log?',
   remedy: 'Wait until it has caught up, or choose another voter.',
   answer: (facts, { target }) => {
     const progress = progressOf(facts, target);

@@ -21,7 +21,6 @@ function withMode(answer: (mode: ModeFacts, facts: Facts) => ReturnType<Check['a
 
 export const isStandalone: Check = {
   name: 'is-standalone',
-  question: 'Is the controller standalone?',
   remedy: 'Nothing to migrate: it is in a cluster. Join others with `quorate members join ID`.',
   answer: withMode(({ standalone }, { leader }) =>
     standalone ? ok(`${leader.id} is standalone`) : fail(`${leader.id} is a member of a cluster already`),
@@ -30,7 +29,6 @@ export const isStandalone: Check = {
 
 export const isCluster: Check = {
   name: 'is-cluster',
-  question: 'Is the controller a member of a cluster?',
   remedy: 'Nothing to roll back: the controller is standalone.',
   answer: withMode(({ standalone }, { leader }) =>
     standalone ? fail(`${leader.id} is standalone already`) : ok(`${leader.id} leads a cluster`),
@@ -39,7 +37,6 @@ export const isCluster: Check = {
 
 export const modelIntact: Check = {
   name: 'model-intact',
-  question: 'Is the whole model readable and undamaged?',
   remedy: 'Restore a backup first. To find the damage, stop the controller and run `quorate doctor --data-dir DIR`.',
   answer: withMode(({ problems, modelBytes }) =>
     problems.length === 0 ? ok(`the model is undamaged (${bytes(modelBytes)})`) : fail(problems.join(' ')),
@@ -48,7 +45,6 @@ export const modelIntact: Check = {
 
 export const diskSpace: Check = {
   name: 'mode-disk-space',
-  question: 'Is there enough disk space for a backup and for the new model?',
   remedy: 'Free or add disk space where its data directory is.',
   answer: withMode(({ modelBytes, diskFreeBytes }) => {
     const wanted = modelBytes * copiesOfModel + roomMinBytes;
@@ -63,7 +59,6 @@ export const diskSpace: Check = {
  */
 export const clockRight: Check = {
   name: 'clock',
-  question: 'Is its clock right, compared with the newest change and the other controllers?',
   remedy: 'Synchronise the clock with NTP.',
   answer: withMode(({ newestChangeAt }, { now, heard, leader }) => {
     if (newestChangeAt !== null && newestChangeAt - now > clockBehindMaxMs)
@@ -81,7 +76,6 @@ export const clockRight: Check = {
 
 export const clusterIdFree: Check = {
   name: 'cluster-id-free',
-  question: 'Is there no other cluster with this name or id?',
   remedy:
     'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`. Then you can join them.',
   answer: ({ heard, clusterId, cluster, leader, mode }) => {
@@ -106,7 +100,6 @@ export const clusterIdFree: Check = {
 
 export const natsAllows: Check = {
   name: 'nats-allows-member',
-  question: 'Does NATS allow the subjects and message sizes of a member (tried)?',
   remedy:
     'Grant its NATS user the subjects that docs/protocol.md lists for a controller, and set max_payload to at least 524288 bytes.',
   answer: withMode(({ deniedSubjects, maxPayloadBytes }) => {
@@ -141,21 +134,18 @@ function leftBehindBy(parameters: WorkflowParameters): readonly string[] {
 
 export const routersUnderstandRaft: Check = {
   name: 'routers-understand-raft',
-  question: 'Does every connected router support raft indexes, except those named with --leave-behind?',
   remedy: 'Upgrade them, or name them with --leave-behind.',
   answer: routersUnderstand('raft'),
 };
 
 export const routersUnderstandLegacy: Check = {
   name: 'routers-understand-legacy',
-  question: 'Does every connected router support legacy indexes, except those named with --leave-behind?',
   remedy: 'Upgrade them, or name them with --leave-behind.',
   answer: routersUnderstand('legacy'),
 };
 
 export const rollbackUnderstood: Check = {
   name: 'rollback-understood',
-  question: 'Do all members support it (is the feature enabled)?',
   remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === rollbackGate)
@@ -166,7 +156,6 @@ export const rollbackUnderstood: Check = {
 /** Absent members learn of their removal when they return, because the remaining controller has a newer timeline. */
 export const othersReachable: Check = {
   name: 'others-reachable',
-  question: 'Are the other members reachable, so that they learn of their removal?',
   remedy: 'Start them first, or stop them for good. If they return later, they are told.',
   answer: (facts, { target }) => {
     const { voters, learners } = facts.configuration;

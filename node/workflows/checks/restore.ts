@@ -21,7 +21,6 @@ function withFile(answer: (file: WholeFile, facts: Facts) => ReturnType<Check['a
 
 export const fileWhole: Check = {
   name: 'file-whole',
-  question: 'Does the leader have the file, complete and undamaged, and does it know all kinds in it?',
   remedy: 'Send the file again: `quorate restore FILE`. Check it with `quorate snapshot inspect FILE`.',
   answer: ({ restore }) => {
     const file = restore?.file ?? { type: 'missing', reason: 'no controller was asked for it' };
@@ -34,7 +33,6 @@ export const fileWhole: Check = {
 /** Prevents the restore of an empty file over a full model, a known way to lose all data. */
 export const fileHasContent: Check = {
   name: 'file-has-content',
-  question: 'Does the file contain entities?',
   remedy: 'Choose another file. If you want an empty model, delete the entities instead.',
   answer: withFile((file) => {
     const entities = Object.values(file.countByKind).reduce((sum, each) => sum + each, 0);
@@ -46,7 +44,6 @@ export const fileHasContent: Check = {
 
 export const fileOfThisCluster: Check = {
   name: 'file-of-this-cluster',
-  question: 'Was the file written by this cluster?',
   remedy: 'Check that this is the right file.',
   answer: withFile((file, facts) => {
     if (file.clusterId !== facts.clusterId)
@@ -65,7 +62,6 @@ export const fileOfThisCluster: Check = {
 
 export const membersReachable: Check = {
   name: 'members-reachable',
-  question: 'Are all members reachable, or at least a quorum of the voters?',
   remedy: 'Start the unreachable members. Those that stay unreachable receive the restored model later, as a snapshot.',
   answer: ({ restore, configuration }) => {
     const members = restore?.members ?? [];
@@ -80,7 +76,6 @@ export const membersReachable: Check = {
 
 export const restoreUnderstood: Check = {
   name: 'restore-understood',
-  question: 'Do all members support a restore (is the feature enabled)?',
   remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === restoreGate)
@@ -90,7 +85,6 @@ export const restoreUnderstood: Check = {
 
 export const membersDiskSpace: Check = {
   name: 'members-disk-space',
-  question: 'Do all members have enough disk space for the file and the new model, and the leader for a backup?',
   remedy: 'Free or add disk space where their data directories are.',
   answer: (facts, { parameters }) => {
     if (parameters.workflow !== 'restore') return ok('nothing to restore');
@@ -109,7 +103,6 @@ export const membersDiskSpace: Check = {
 
 export const whatIsLost: Check = {
   name: 'what-is-lost',
-  question: 'What changes in the model?',
   remedy: 'The current model is backed up first; `quorate snapshot create` makes another copy.',
   answer: withFile(({ differences }) =>
     differences.length === 0 ? ok('the file contains the same entities as the model') : warn(inWords(differences)),
