@@ -29,6 +29,8 @@ const ava = spawn(
       ...process.env,
       // The tour in the README sets this variable in the shell.
       QUORATE_CONFIG: undefined,
+      // React as it is shipped; its development build draws much more slowly.
+      NODE_ENV: 'production',
       // Tests trust only certificates that they make, and each process would parse these at its start.
       NODE_EXTRA_CA_CERTS: undefined,
       NODE_COMPILE_CACHE: path.join(root, '.tools', 'compiled'),

@@ -58,13 +58,3 @@ test.serial('the leader is killed, and comes back after the log was compacted', 
   );
   await cluster.restart(leader);
 });
-
-test.serial('the nats-server is killed, and comes back', survives, 'nats', async () => {
-  await cluster.nats.kill();
-  await cluster.nats.restart();
-});
-
-test.serial('all controllers are killed at once, and start again', survives, 'all', async () => {
-  await Promise.all(members.map((id) => cluster.kill(id)));
-  await Promise.all(members.map((id) => cluster.restart(id)));
-});

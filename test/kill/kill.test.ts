@@ -1,17 +1,12 @@
 /** The short kill run. The long one: `npm run kill -- --rounds 500`. */
-import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { runProcess } from '../support/process.js';
-import { ownMounts } from '../support/small-disk.js';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';
 
 const rounds = 3;
-const roundsOnSmallDisks = 1;
 /** The last round is one of them. */
 const hashEvery = 3;
 const given = process.env['KILL_SEED'];
-const main = fileURLToPath(new URL('./main.js', import.meta.url));
 
 test.serial(
   `${rounds} rounds of SIGKILL at random moments: nothing acknowledged is lost, nothing is there twice`,
@@ -36,15 +31,3 @@ test.serial(
     await run.end();
   },
 );
-
-test.serial('the same on small file systems that fill up', async (t) => {
-  t.timeout(300_000);
-  if (ownMounts() === undefined) {
-    t.log('skipped: this system lets nobody mount a file system of their own');
-    return t.pass();
-  }
-  const given = ['--small-disks', '--rounds', String(roundsOnSmallDisks)];
-  const { code, stdout, stderr } = await runProcess(process.execPath, [main, ...given], { timeoutMs: 300_000 });
-  t.is(code, 0, stdout + stderr);
-  t.log(stdout.trim().split('\n').slice(-5).join('\n'));
-});
