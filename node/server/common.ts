@@ -6,12 +6,12 @@ import type { Subjects } from '../../messaging/subjects.js';
 import type { Clock } from '../cluster/clock.js';
 import type { NatsTransport } from '../cluster/nats-transport.js';
 import type { DirectoryStorage } from '../storage/index.js';
-import type { ControllerConfig } from './config.js';
-import type { EventPublisher } from './events.js';
 import type { Log } from './log/index.js';
 import type { LogLevels } from './log/levels.js';
+import type { EventPublisher } from './publish/events.js';
+import type { StatusPublisher } from './publish/status.js';
+import type { ControllerConfig } from './start/config.js';
 import type { ControllerState } from './state.js';
-import type { StatusPublisher } from './status.js';
 
 export interface Connections {
   /** Carries votes, heartbeats and reads. */

@@ -7,12 +7,13 @@ import type { Timeline } from '../../messaging/position.js';
 import type { NodeState } from '../../messaging/schemas/status.js';
 import type { Member } from '../cluster/member.js';
 import { dropDamagedTail } from '../storage/log/lost-past.js';
+import { answerPeer } from './api/peers.js';
 import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
 import { SenderLimits } from './limits/senders.js';
-import type { LocalReplica } from './local-replica.js';
 import type { ConnectionName, ControllerFacts } from './observe/index.js';
 import { Parts } from './parts.js';
-import { answerPeer } from './peers.js';
+import type { StatusPublisher } from './publish/status.js';
+import type { LocalReplica } from './replica/local-replica.js';
 import type { Services } from './services.js';
 import {
   type BeginningSources,
@@ -25,7 +26,6 @@ import {
 } from './start/beginnings.js';
 import type { ClusterPlan } from './start/founding.js';
 import type { ControllerState } from './state.js';
-import type { StatusPublisher } from './status.js';
 import type { Watches } from './watch/index.js';
 import { reuseOf } from './watch/lost-past.js';
 

@@ -9,15 +9,16 @@ import { SnapshotServer } from '../cluster/snapshot-transfer.js';
 import { backupsFolderName } from '../storage/index.js';
 import { createHandlers } from './api/handlers.js';
 import { ApiServer } from './api/index.js';
+import type { PeerSources } from './api/peers.js';
 import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
-import { EventPublisher } from './events.js';
 import { History } from './history/index.js';
 import { ScheduledBackups } from './leader/backups.js';
 import { prioritiesOf } from './leader/preference.js';
-import { LocalReplica } from './local-replica.js';
 import { RestoreFiles } from './operations/restore-files.js';
-import type { PeerSources } from './peers.js';
-import { Report } from './report.js';
+import { EventPublisher } from './publish/events.js';
+import { Report } from './publish/report.js';
+import { StatusPublisher } from './publish/status.js';
+import { LocalReplica } from './replica/local-replica.js';
 import { Services } from './services.js';
 import { unusedPlan } from './start/beginnings.js';
 import { Candidate } from './start/candidate.js';
@@ -25,7 +26,6 @@ import { type ClusterPlan, Founding } from './start/founding.js';
 import { Recovery } from './start/recovery.js';
 import { Seat } from './start/seat.js';
 import { ControllerState } from './state.js';
-import { StatusPublisher } from './status.js';
 import { Watches } from './watch/index.js';
 
 /** Events upon which the controller changes its state. */

@@ -13,17 +13,17 @@ import type { ChangeRow } from '../model/index.js';
 import type { Leadership } from '../raft/index.js';
 import { readBarrier } from './api/handlers.js';
 import type { ApiServer } from './api/index.js';
-import { CatchUp } from './catch-up.js';
 import { type CommonParts, clientOf } from './common.js';
 import { LeaderDuties } from './leader/duties.js';
 import { LateJoins } from './leader/late-joins.js';
 import { LostHistory } from './leader/lost-history.js';
 import { compareEveryMsDefault } from './leader/model-comparison.js';
 import { LeadershipNews } from './leader/news.js';
-import type { LocalReplica } from './local-replica.js';
-import { changeMode } from './mode-change.js';
 import { OperationService } from './operations/index.js';
 import type { RestoreFiles } from './operations/restore-files.js';
+import { CatchUp } from './replica/catch-up.js';
+import type { LocalReplica } from './replica/local-replica.js';
+import { changeMode } from './replica/mode-change.js';
 import {
   createRouterService,
   endpointsOf,

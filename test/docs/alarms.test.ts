@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { alarmCodes } from '../../node/server/alarms.js';
+import { alarmCodes } from '../../node/server/publish/alarms.js';
 import { checkoutRoot } from '../support/checkout.js';
 
 test('each alarm stands in docs/operations.md with what it means, and no other does', (t) => {

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import test from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
-import { Alarms } from '../../node/server/alarms.js';
 import { type BackupOptions, ScheduledBackups } from '../../node/server/leader/backups.js';
 import { createLog } from '../../node/server/log/index.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
 import { type DirectoryStorage, openStorage } from '../../node/storage/index.js';
 import { begin, write } from '../storage/storage-contract.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';

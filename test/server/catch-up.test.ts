@@ -10,7 +10,7 @@ import { subjectsOf } from '../../messaging/subjects.js';
 import type { ReadCallback } from '../../node/cluster/replica.js';
 import { defaultTiming } from '../../node/cluster/timing.js';
 import type { Leadership, Message } from '../../node/raft/index.js';
-import { aloneAfterMs, CatchUp } from '../../node/server/catch-up.js';
+import { aloneAfterMs, CatchUp } from '../../node/server/replica/catch-up.js';
 import { createRouterService, endpointsOf, readerOf } from '../../node/server/routers/index.js';
 import { leaderOf, propose, startMember, type TestMember } from '../cluster/members.js';
 import { startNatsServer } from '../support/nats.js';

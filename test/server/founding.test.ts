@@ -5,10 +5,10 @@
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
 import type { Clock } from '../../node/cluster/clock.js';
+import { answerPeer, type PeerSources } from '../../node/server/api/peers.js';
 import { isLate } from '../../node/server/leader/late-joins.js';
-import { answerPeer, type PeerSources } from '../../node/server/peers.js';
 import { type ClusterPlan, Founding, foundersAmong } from '../../node/server/start/founding.js';
-import type { HeardStatus } from '../../node/server/status-board.js';
+import type { HeardStatus } from '../../node/server/watch/status-board.js';
 import { type Random, seededRandom } from '../support/random.js';
 import { nodeStatus } from '../workflows/world.js';
 

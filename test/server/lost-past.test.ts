@@ -2,7 +2,7 @@
 import test from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { initialConfiguration } from '../../node/raft/index.js';
-import { Alarms } from '../../node/server/alarms.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
 import { LostPast } from '../../node/server/watch/lost-past.js';
 import { metaAt } from '../storage/model-store-contract.js';
 

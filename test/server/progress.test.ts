@@ -1,6 +1,6 @@
 /** A leader's report on its followers. */
 import test from 'ava';
-import { progressViews } from '../../node/server/status.js';
+import { progressViews } from '../../node/server/publish/status.js';
 import { Cluster } from '../raft/harness/cluster.js';
 
 const tickMs = 100;

@@ -1,7 +1,7 @@
 /** Only one of two clusters with the same name answers, and both choose the same one. */
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
-import { Alarms } from '../../node/server/alarms.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
 import { outranks, RivalClusters, type Standing, standingOf } from '../../node/server/watch/rival-clusters.js';
 import { nodeStatus } from '../workflows/world.js';
 

@@ -1,7 +1,7 @@
 /** The status board keeps the newest life of each controller, and notices two processes under one id. */
 import test from 'ava';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { StatusBoard } from '../../node/server/status-board.js';
+import { StatusBoard } from '../../node/server/watch/status-board.js';
 import { nodeStatus } from '../workflows/world.js';
 
 function board(now = () => 0) {

@@ -1,7 +1,7 @@
 /** A controller's reaction to the timelines that other controllers report. */
 import test from 'ava';
 import type { NodeStatus, Timeline } from '../../messaging/index.js';
-import { Alarms } from '../../node/server/alarms.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
 import { TimelineWatch } from '../../node/server/watch/timelines.js';
 import { nodeStatus } from '../workflows/world.js';
 

@@ -1,6 +1,6 @@
 /** The alarm for members without a common protocol version, and its end. */
 import test from 'ava';
-import { Alarms } from '../../node/server/alarms.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
 import { VersionWatch } from '../../node/server/watch/versions.js';
 import { nodeStatus } from '../workflows/world.js';
 

@@ -6,7 +6,7 @@ import type { HistoryPage } from '../../../messaging/schemas/history.js';
 import type { ChangeRow, ModelStore } from '../../model/index.js';
 import type { HistoryRow, HistoryStore } from '../../storage/index.js';
 import type { Reading } from '../api/index.js';
-import { changeEvent } from '../events.js';
+import { changeEvent } from '../publish/events.js';
 
 export interface PageSources {
   readonly model: Pick<ModelStore, 'meta' | 'changesBefore'>;

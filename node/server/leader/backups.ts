@@ -18,8 +18,8 @@ import {
   type SnapshotManifest,
   type SnapshotOrigin,
 } from '../../storage/index.js';
-import type { Alarms } from '../alarms.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
 
 export interface BackupSchedule {
   readonly directory: string;

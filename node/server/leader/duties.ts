@@ -11,11 +11,11 @@ import type { Replica } from '../../cluster/replica.js';
 import { type ChangeRow, encodeCommand } from '../../model/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
-import { isActive } from '../status.js';
-import type { StatusBoard } from '../status-board.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
+import { isActive } from '../publish/status.js';
+import type { StatusBoard } from '../watch/status-board.js';
 import { GateKeeper } from './gate-keeper.js';
 import { ModelWatch, type ModelWatchOptions } from './model-comparison.js';
 

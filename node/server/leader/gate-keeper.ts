@@ -9,9 +9,9 @@ import type { Replica } from '../../cluster/replica.js';
 import { encodeCommand, isUnderWay } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
-import type { StatusBoard } from '../status-board.js';
+import type { EventPublisher } from '../publish/events.js';
+import type { StatusBoard } from '../watch/status-board.js';
 
 export interface GateKeeperOptions {
   readonly replica: Replica;

@@ -9,7 +9,7 @@ import type { Clock } from '../../cluster/clock.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Log } from '../log/index.js';
 import type { OperationService } from '../operations/index.js';
-import type { HeardStatus } from '../status-board.js';
+import type { HeardStatus } from '../watch/status-board.js';
 
 export interface LateJoinsOptions {
   readonly nodeId: string;

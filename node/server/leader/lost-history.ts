@@ -15,9 +15,9 @@ import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
 import { createTimeline } from '../../cluster/timeline.js';
 import { encodeCommand } from '../../model/index.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
 import { type Claim, RouterArrival, type RouterModelReader, type RouterService } from '../routers/index.js';
 
 export interface LostHistoryOptions {

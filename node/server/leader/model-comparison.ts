@@ -1,9 +1,9 @@
 /** The leader compares the members' models on a schedule, and raises an alarm that names those that differ. */
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
 
 export interface ModelWatchOptions {
   readonly clock: Clock;

@@ -6,7 +6,7 @@
 import type { Clock } from '../../cluster/clock.js';
 import type { HeardLeader } from '../../cluster/member.js';
 import type { Leadership } from '../../raft/index.js';
-import type { EventPublisher } from '../events.js';
+import type { EventPublisher } from '../publish/events.js';
 
 /** Several election timeouts: a quick change of leader is no separate news. */
 export const leaderlessAfterMs = 1_000;

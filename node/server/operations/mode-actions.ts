@@ -8,7 +8,7 @@ import type { ModeChange } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { ModeFacts } from '../../workflows/facts.js';
 import { RouterArrival, readerOf } from '../routers/index.js';
-import type { StatusBoard } from '../status-board.js';
+import type { StatusBoard } from '../watch/status-board.js';
 import type { WorkflowSources } from './actions.js';
 
 type ModeActions = Pick<Actions, 'allPublished' | 'changeMode' | 'routersArrived'>;

@@ -11,7 +11,7 @@ import { membersOf } from '../../raft/index.js';
 import type { Actions, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
 import { refusalOf } from '../api/handlers.js';
-import { restoreAnswerSchema } from '../peers.js';
+import { restoreAnswerSchema } from '../api/peers.js';
 import type { WorkflowSources } from './actions.js';
 
 const askTimeoutMs = 3_000;

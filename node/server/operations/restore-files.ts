@@ -22,8 +22,8 @@ import type {
   StagingMeta,
   Storage,
 } from '../../storage/index.js';
+import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../api/peers.js';
 import type { Log } from '../log/index.js';
-import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../peers.js';
 
 export interface RestoreFilesOptions {
   readonly storage: Storage;

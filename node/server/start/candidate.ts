@@ -2,9 +2,9 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/shell-word.js';
 import { unknownDebt } from '../../raft/index.js';
+import { type MembershipAnswer, measureDisk, type Probe } from '../api/peers.js';
 import type { CommonParts } from '../common.js';
-import type { LocalReplica } from '../local-replica.js';
-import { type MembershipAnswer, measureDisk, type Probe } from '../peers.js';
+import type { LocalReplica } from '../replica/local-replica.js';
 import type { Services } from '../services.js';
 import type { CredentialTrial } from '../watch/credentials.js';
 

@@ -19,7 +19,7 @@ import type { Clock } from '../../cluster/clock.js';
 import { createTimeline } from '../../cluster/timeline.js';
 import type { PeerVerb, Transport } from '../../cluster/transport.js';
 import type { Log } from '../log/index.js';
-import type { HeardStatus } from '../status-board.js';
+import type { HeardStatus } from '../watch/status-board.js';
 import type { Seat } from './seat.js';
 
 /** The plan that each founder writes, the same on all. */

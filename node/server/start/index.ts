@@ -24,15 +24,15 @@ import {
 } from '../../storage/index.js';
 import { answerAsNatsService } from '../api/nats-service.js';
 import type { Connections } from '../common.js';
-import type { ControllerConfig } from '../config.js';
 import { type Beginning, Controller } from '../controller.js';
 import { createLog, type Log } from '../log/index.js';
 import { LogLevels } from '../log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from '../observe/index.js';
+import type { ControllerConfig } from './config.js';
 import { returnHome } from './home-server.js';
 
 export { timingOf } from '../../cluster/timing.js';
-export type { ControllerConfig } from '../config.js';
+export type { ControllerConfig } from './config.js';
 
 export interface RunningController {
   /** Hands leadership over, stops, and unlocks the data directory. */

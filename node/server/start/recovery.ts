@@ -21,8 +21,8 @@ import { createTimelineUnasked } from '../../cluster/timeline.js';
 import type { Transport } from '../../cluster/transport.js';
 import type { Begun, DirectoryStorage, RecoverRequest } from '../../storage/index.js';
 import type { Requester } from '../../workflows/control.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
+import type { EventPublisher } from '../publish/events.js';
 import { recoveryRecord } from './recovery-record.js';
 
 export interface RecoveryOptions {

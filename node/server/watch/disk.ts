@@ -1,8 +1,8 @@
 /** Reports a full disk, and free space again, in status, log and events. Each member reports its own disk. */
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
 
 export interface DiskNewsOptions {
   readonly nodeId: string;

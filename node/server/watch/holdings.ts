@@ -6,7 +6,7 @@ import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/
 import type { Clock } from '../../cluster/clock.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { StatusBoard } from '../status-board.js';
+import type { StatusBoard } from './status-board.js';
 
 export interface HoldingsOptions {
   readonly storage: Pick<Storage, 'raft' | 'model'>;

@@ -4,9 +4,8 @@
  */
 import { type NatsConnection, openConnection } from '../../../messaging/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
-import { Alarms } from '../alarms.js';
 import type { CommonParts } from '../common.js';
-import { StatusBoard } from '../status-board.js';
+import { Alarms } from '../publish/alarms.js';
 import { CredentialTrial } from './credentials.js';
 import { DiskNews } from './disk.js';
 import { Holdings } from './holdings.js';
@@ -14,6 +13,7 @@ import { LostPast } from './lost-past.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
+import { StatusBoard } from './status-board.js';
 import { TimelineWatch } from './timelines.js';
 import { VersionWatch } from './versions.js';
 

@@ -10,9 +10,9 @@ import type { Clock } from '../../cluster/clock.js';
 import { writeWhenRoom } from '../../cluster/full-disk.js';
 import type { Member } from '../../cluster/member.js';
 import type { RaftStore, Storage } from '../../storage/index.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
 
 export interface LostPastOptions {
   readonly nodeId: string;

@@ -5,8 +5,8 @@
 import type { NatsConnection } from '../../../messaging/connection.js';
 import { maxPayloadNeededBytes } from '../../../messaging/nats-needs.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
 
 export interface PayloadWatchOptions {
   readonly connection: Pick<NatsConnection, 'info'>;

@@ -10,7 +10,7 @@
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
+import type { Alarms } from '../publish/alarms.js';
 
 export interface RivalClustersOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;

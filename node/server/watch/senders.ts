@@ -5,8 +5,8 @@
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
 
 export interface SenderWatchOptions {
   readonly clock: Clock;

@@ -1,6 +1,7 @@
 /** Reports stalled writes on a leader, and their end, in status and log. */
-import type { Alarms } from '../alarms.js';
+
 import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
 
 const code = 'writes-stalled';
 

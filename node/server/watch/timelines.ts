@@ -12,8 +12,8 @@ import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import { type OtherLog, otherLogOf } from '../../cluster/other-log.js';
-import type { Alarms } from '../alarms.js';
-import type { EventPublisher } from '../events.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { EventPublisher } from '../publish/events.js';
 
 export interface TimelineWatchOptions {
   readonly clock: Clock;

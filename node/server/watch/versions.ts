@@ -6,7 +6,7 @@
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Alarms } from '../alarms.js';
+import type { Alarms } from '../publish/alarms.js';
 
 export interface VersionWatchOptions {
   readonly clock: Clock;

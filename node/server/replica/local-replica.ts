@@ -2,15 +2,15 @@
  * Creates, exchanges and stops the replica that keeps this controller's model: the Raft member of a cluster, or a standalone
  * controller.
  */
-import { toQuorateError } from '../../messaging/errors.js';
-import { eventLoopScheduler } from '../cluster/clock.js';
-import { Member, type MemberListener } from '../cluster/member.js';
-import { CurrentReplica, type Replica } from '../cluster/replica.js';
-import { SnapshotFetcher } from '../cluster/snapshot-transfer.js';
-import { Standalone } from '../cluster/standalone.js';
-import type { CommonParts } from './common.js';
-import type { Watches } from './watch/index.js';
-import { tellOfStall } from './watch/stalls.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { eventLoopScheduler } from '../../cluster/clock.js';
+import { Member, type MemberListener } from '../../cluster/member.js';
+import { CurrentReplica, type Replica } from '../../cluster/replica.js';
+import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
+import { Standalone } from '../../cluster/standalone.js';
+import type { CommonParts } from '../common.js';
+import type { Watches } from '../watch/index.js';
+import { tellOfStall } from '../watch/stalls.js';
 
 /** A leader that stops waits this long for its successor. */
 const handoverMaxMs = 1_000;

@@ -1,16 +1,16 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
-import { judgeHealth } from '../../messaging/health/judge.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
-import type { SnapshotServer } from '../cluster/snapshot-transfer.js';
-import { defaultTiming } from '../cluster/timing.js';
-import { type ApiServer, requestsMax } from './api/index.js';
-import type { CommonParts } from './common.js';
-import type { ScheduledBackups } from './leader/backups.js';
-import type { LocalReplica } from './local-replica.js';
-import type { ControllerFacts } from './observe/index.js';
-import type { Services } from './services.js';
+import { judgeHealth } from '../../../messaging/health/judge.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
+import { defaultTiming } from '../../cluster/timing.js';
+import { type ApiServer, requestsMax } from '../api/index.js';
+import type { CommonParts } from '../common.js';
+import type { ScheduledBackups } from '../leader/backups.js';
+import type { ControllerFacts } from '../observe/index.js';
+import type { LocalReplica } from '../replica/local-replica.js';
+import type { Services } from '../services.js';
+import type { Watches } from '../watch/index.js';
 import { buildStatus } from './status.js';
-import type { Watches } from './watch/index.js';
 
 export interface ReportSources {
   readonly replica: LocalReplica;

@@ -3,14 +3,14 @@ import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync }
 import { join } from 'node:path';
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
-import { QuorateError, validate } from '../../messaging/errors.js';
-import { positionSchema } from '../../messaging/position.js';
-import { versionRangeSchema } from '../../messaging/protocol.js';
-import { stagedStateSchema } from '../../messaging/schemas/api.js';
-import { sha256Schema } from '../../messaging/schemas/operations.js';
-import { nodeStateSchema } from '../../messaging/schemas/status.js';
-import type { PeerVerb } from '../cluster/transport.js';
-import { type ClusterPlan, clusterPlanSchema, promiseAskSchema } from './start/founding.js';
+import { QuorateError, validate } from '../../../messaging/errors.js';
+import { positionSchema } from '../../../messaging/position.js';
+import { versionRangeSchema } from '../../../messaging/protocol.js';
+import { stagedStateSchema } from '../../../messaging/schemas/api.js';
+import { sha256Schema } from '../../../messaging/schemas/operations.js';
+import { nodeStateSchema } from '../../../messaging/schemas/status.js';
+import type { PeerVerb } from '../../cluster/transport.js';
+import { type ClusterPlan, clusterPlanSchema, promiseAskSchema } from '../start/founding.js';
 
 export const probeSchema = z.object({
   node: z.string(),

@@ -1,8 +1,8 @@
 /** Exchanges the replica of a running controller when a migration makes a standalone controller a cluster, or the reverse. */
-import type { ModeChange } from '../storage/index.js';
-import type { CommonParts } from './common.js';
+import type { ModeChange } from '../../storage/index.js';
+import type { CommonParts } from '../common.js';
+import type { Services } from '../services.js';
 import type { LocalReplica } from './local-replica.js';
-import type { Services } from './services.js';
 
 /** A single voter elects itself at once; if that takes longer than this, something is wrong. */
 const modeChangeLeadMaxMs = 10_000;

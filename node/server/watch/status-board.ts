@@ -1,11 +1,11 @@
 /** The last status of every controller with this cluster's name, itself included. */
-import { parseJson } from '../../messaging/api-client.js';
-import type { NatsConnection, Subscription } from '../../messaging/connection.js';
-import { type ClusterFacts, heard } from '../../messaging/health/members.js';
-import { type NodeStatus, nodeStatusSchema } from '../../messaging/schemas/status.js';
-import { type Subjects, subjectToken } from '../../messaging/subjects.js';
-import type { Clock } from '../cluster/clock.js';
-import { SenderLimits } from './limits/senders.js';
+import { parseJson } from '../../../messaging/api-client.js';
+import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
+import { type ClusterFacts, heard } from '../../../messaging/health/members.js';
+import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
+import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
+import type { Clock } from '../../cluster/clock.js';
+import { SenderLimits } from '../limits/senders.js';
 
 export interface HeardStatus {
   readonly status: NodeStatus;

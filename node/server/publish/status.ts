@@ -1,7 +1,7 @@
 /** The status of this controller, built from its parts, and published on change and once a second. */
-import type { NatsConnection } from '../../messaging/connection.js';
-import type { Timeline } from '../../messaging/position.js';
-import { protocolVersion, supportedVersions } from '../../messaging/protocol.js';
+import type { NatsConnection } from '../../../messaging/connection.js';
+import type { Timeline } from '../../../messaging/position.js';
+import { protocolVersion, supportedVersions } from '../../../messaging/protocol.js';
 import type {
   Alarm,
   BackupStatus,
@@ -9,15 +9,15 @@ import type {
   NodeStatus,
   ProgressView,
   RaftRole,
-} from '../../messaging/schemas/status.js';
-import { lacksOf } from '../../messaging/security.js';
-import type { Subjects } from '../../messaging/subjects.js';
-import type { Clock } from '../cluster/clock.js';
-import type { Replica } from '../cluster/replica.js';
-import type { RaftStatus } from '../raft/index.js';
-import type { Storage } from '../storage/index.js';
-import type { ControllerConfig } from './config.js';
-import type { Holdings } from './watch/holdings.js';
+} from '../../../messaging/schemas/status.js';
+import { lacksOf } from '../../../messaging/security.js';
+import type { Subjects } from '../../../messaging/subjects.js';
+import type { Clock } from '../../cluster/clock.js';
+import type { Replica } from '../../cluster/replica.js';
+import type { RaftStatus } from '../../raft/index.js';
+import type { Storage } from '../../storage/index.js';
+import type { ControllerConfig } from '../start/config.js';
+import type { Holdings } from '../watch/holdings.js';
 
 export interface StatusSources {
   readonly config: ControllerConfig;

@@ -1,6 +1,6 @@
 /** Alarms shown in the status: one for each code and subject, until it is cleared. */
-import type { Alarm } from '../../messaging/schemas/status.js';
-import type { Clock } from '../cluster/clock.js';
+import type { Alarm } from '../../../messaging/schemas/status.js';
+import type { Clock } from '../../cluster/clock.js';
 
 /** Every alarm code; docs/operations.md gives the meaning and the remedy of each. */
 export const alarmCodes = [

@@ -3,25 +3,25 @@
  * old one stopped. Readers recognise duplicates by their position.
  */
 import * as z from 'zod';
-import { parseJson } from '../../messaging/api-client.js';
-import type { NatsConnection, Subscription } from '../../messaging/connection.js';
-import { type Position, positionSchema, type Timeline } from '../../messaging/position.js';
-import { protocolVersion } from '../../messaging/protocol.js';
+import { parseJson } from '../../../messaging/api-client.js';
+import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
+import { type Position, positionSchema, type Timeline } from '../../../messaging/position.js';
+import { protocolVersion } from '../../../messaging/protocol.js';
 import {
   type ClusterEvent,
   type EntityChangeEvent,
   eventSubjectType,
   type QuorateEvent,
-} from '../../messaging/schemas/events.js';
-import { entityTypeOfKind } from '../../messaging/schemas/model.js';
-import type { Alarm } from '../../messaging/schemas/status.js';
-import type { Subjects } from '../../messaging/subjects.js';
-import { formatDuration } from '../../messaging/words.js';
-import type { Clock } from '../cluster/clock.js';
-import type { ChangeRow } from '../model/store.js';
-import type { LastRun } from './history/index.js';
-import type { Log } from './log/index.js';
-import type { RouterServiceEvent } from './routers/index.js';
+} from '../../../messaging/schemas/events.js';
+import { entityTypeOfKind } from '../../../messaging/schemas/model.js';
+import type { Alarm } from '../../../messaging/schemas/status.js';
+import type { Subjects } from '../../../messaging/subjects.js';
+import { formatDuration } from '../../../messaging/words.js';
+import type { Clock } from '../../cluster/clock.js';
+import type { ChangeRow } from '../../model/store.js';
+import type { LastRun } from '../history/index.js';
+import type { Log } from '../log/index.js';
+import type { RouterServiceEvent } from '../routers/index.js';
 
 type CommonField = 'v' | 'event_src_id' | 'timestamp' | 'event_id' | 'timeline';
 type MadeHere = CommonField | 'namespace';
