@@ -116,7 +116,7 @@ function attach(size: Size): PseudoTerminal {
       waiting.push({ text, resolve, reject });
       stdin.write(`${text}\n`);
     });
-  const unless = (): void => undefined; // Whoever asks next is told that tmux has ended.
+  const unless = (): void => undefined; // The next call reports that tmux has ended.
   command(`refresh-client -C ${size.columns}x${size.rows}`).catch(unless);
   // The server is a process of its own: however the benchmark ends, it ends too, and the program in it.
   let server: number | undefined;

@@ -82,7 +82,7 @@ async function soon<Value>(what: string, find: () => Value | undefined | false):
   throw new Error(`not as released: no ${what}`);
 }
 
-/** What a script heard of the connection, as one wrote it: by `type` and `data`. */
+/** The statuses of the connection, read as a script would: by `type` and `data`. */
 function follow(connection: NatsConnection): string[] {
   const heard: string[] = [];
   void (async () => {
@@ -147,7 +147,7 @@ async function script(connection: NatsConnection, client: ApiClient): Promise<re
   return entities;
 }
 
-/** What is left when the package does not have a function for it: messages on the documented subjects. */
+/** Uses the documented subjects directly, where the package has no function. */
 async function byHand(connection: NatsConnection): Promise<void> {
   const headers = natsHeaders();
   headers.set('from', 'script');
