@@ -11,7 +11,7 @@ import { runFuzz, startFuzzCluster } from './run.js';
 import { targetNames } from './targets.js';
 
 const messages = 1_500;
-const flood = 3_000;
+const flood = 8_000;
 /** The limit for one sender, far below a controller's capacity, so that the test reaches it. */
 const requestsPerSecond = 300;
 /** The entities that each read of the flood scans, and the number of reads: together many seconds of work. */
