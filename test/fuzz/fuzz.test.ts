@@ -116,7 +116,7 @@ test.serial(
       });
       attacker.publish(subjects.api('all', 'flood', 'status.get'), request(`status-${place}`));
       attacker.publish(subjects.routerRequest('edge-9', 'heartbeat'), '{}');
-      attacker.publish(subjects.routerRequest('edge-9', 'sync'), '{}', { reply: '_INBOX.flood.routers' });
+      attacker.publish(subjects.routerRequest('edge-9', 'sync', leader), '{}', { reply: '_INBOX.flood.routers' });
       if (place % 5_000 === 0) await attacker.flush();
     }
     // Another sender is answered meanwhile.
