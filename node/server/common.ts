@@ -6,11 +6,11 @@ import type { Subjects } from '../../messaging/subjects.js';
 import type { Clock } from '../cluster/clock.js';
 import type { NatsTransport } from '../cluster/nats-transport.js';
 import type { DirectoryStorage } from '../storage/index.js';
+import type { ControllerConfig } from './config.js';
 import type { Log } from './log/index.js';
 import type { LogLevels } from './log/levels.js';
 import type { EventPublisher } from './publish/events.js';
 import type { StatusPublisher } from './publish/status.js';
-import type { ControllerConfig } from './start/config.js';
 import type { ControllerState } from './state.js';
 
 export interface Connections {

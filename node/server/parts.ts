@@ -14,9 +14,9 @@ import { type CommonParts, type ControllerOptions, clientOf } from './common.js'
 import { History } from './history/index.js';
 import { ScheduledBackups } from './leader/backups.js';
 import { prioritiesOf } from './leader/preference.js';
+import { Report } from './observe/report.js';
 import { RestoreFiles } from './operations/restore-files.js';
 import { EventPublisher } from './publish/events.js';
-import { Report } from './publish/report.js';
 import { StatusPublisher } from './publish/status.js';
 import { LocalReplica } from './replica/local-replica.js';
 import { Services } from './services.js';

@@ -5,7 +5,7 @@
  */
 import { openConnection } from '../../messaging/connection.js';
 import { operationSchema } from '../../messaging/schemas/operations.js';
-import { runController } from '../../node/server/start/index.js';
+import { runController } from '../../node/server/run.js';
 
 const [url = '', dataDirectory = '', last] = process.argv.slice(2);
 

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import test from 'ava';
 import { type Clock, systemClock } from '../../node/cluster/clock.js';
 import { Histogram } from '../../node/cluster/histogram.js';
+import type { ControllerConfig } from '../../node/server/config.js';
 import { createLog } from '../../node/server/log/index.js';
 import { exposition } from '../../node/server/observe/exposition.js';
 import type { Facts } from '../../node/server/observe/facts.js';
@@ -12,7 +13,6 @@ import { conditionMeanings, healthText, readiness } from '../../node/server/obse
 import { connectionsMax, type HttpServer, openHttp, text } from '../../node/server/observe/http.js';
 import { Observer } from '../../node/server/observe/index.js';
 import { metrics } from '../../node/server/observe/metrics.js';
-import type { ControllerConfig } from '../../node/server/start/config.js';
 import { findTool, toolPath } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { runProcess, runQuorate } from '../support/process.js';

@@ -2,7 +2,7 @@
  * A controller that ends itself with SIGKILL as soon as its log says that a recovery has come to a step, in the middle of which
  * nothing of it is tidied up: NATS_URL CLUSTER ID DIRECTORY STEP
  */
-import { runController } from '../../node/server/start/index.js';
+import { runController } from '../../node/server/run.js';
 
 const [url = '', cluster = '', nodeId = '', dataDirectory = '', last = ''] = process.argv.slice(2);
 const mark = `"step":"${last}"`;

@@ -1,16 +1,15 @@
 /** Handlers of the API's verbs. */
 import { join } from 'node:path';
-import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { AppliedEntry, Replica } from '../../cluster/replica.js';
+import { propose, readBarrier, refusalOf } from '../../cluster/requests.js';
 import {
-  type Command,
   type EntityCommand,
-  encodeCommand,
   type ModelMeta,
   type ModelStore,
   prepareCreate,
@@ -311,25 +310,6 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
       };
     },
   };
-}
-
-export function propose(replica: Replica, command: Command): Promise<AppliedEntry> {
-  return new Promise((resolve, reject) => {
-    replica.propose(encodeCommand(command), (result) => (result.ok ? resolve(result.entry) : reject(result.error)));
-  });
-}
-
-export function readBarrier(replica: Replica): Promise<void> {
-  return new Promise((resolve, reject) => {
-    replica.read((refusal) => (refusal === null ? resolve() : reject(refusal)));
-  });
-}
-
-/** The reason why a committed command changed nothing. */
-export function refusalOf(outcome: AppliedEntry['outcome']): QuorateError {
-  if (outcome.type !== 'refused') return new QuorateError('internal', `the command came out as ${outcome.type}`);
-  const code = isErrorCode(outcome.code) ? outcome.code : 'internal';
-  return new QuorateError(code, outcome.message);
 }
 
 function viewOf({ name, path, sizeBytes, manifest, problem }: CataloguedSnapshot): SnapshotView {

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from '../../../messaging/connection.js';
 import { isServiceInbox, subjectsOf } from '../../../messaging/subjects.js';
-import type { ControllerConfig } from '../start/config.js';
+import type { ControllerConfig } from '../config.js';
 
 const name = 'quorate-controller';
 

@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { QuorateError } from '../../../messaging/errors.js';
-import type { HttpWanted } from '../start/config.js';
+import type { HttpWanted } from '../config.js';
 
 /** Answers requests for one path. If it throws, the answer is 500. */
 export interface HttpAnswer {

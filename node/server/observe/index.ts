@@ -4,8 +4,8 @@
  */
 import { supportedVersions } from '../../../messaging/protocol.js';
 import type { Clock } from '../../cluster/clock.js';
+import type { ControllerConfig, HttpWanted } from '../config.js';
 import type { Log } from '../log/index.js';
-import type { ControllerConfig, HttpWanted } from '../start/config.js';
 import { exposition, expositionType } from './exposition.js';
 import type { ControllerFacts, Facts } from './facts.js';
 import { aliveness, type Condition, healthText, type Probe, readiness } from './health.js';

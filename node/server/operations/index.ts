@@ -1,9 +1,9 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import { readBarrier } from '../../cluster/requests.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
 import { checkFailed } from '../../workflows/plan.js';
-import { readBarrier } from '../api/handlers.js';
 import type { RequestContext } from '../api/index.js';
 import { createActions, type WorkflowSources } from './actions.js';
 

@@ -16,7 +16,7 @@ import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { ControllerConfig } from '../start/config.js';
+import type { ControllerConfig } from '../config.js';
 import type { Holdings } from '../watch/holdings.js';
 
 export interface StatusSources {

@@ -14,9 +14,9 @@ import { createTimeline } from '../../cluster/timeline.js';
 import type { ModelMeta } from '../../model/store.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { DirectoryStorage, Storage } from '../../storage/index.js';
+import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';
 import { isServed } from '../watch/rival-clusters.js';
-import type { ControllerConfig } from './config.js';
 import type { ClusterPlan } from './founding.js';
 import { inspectForRestore, stateFromFile } from './restore-beginning.js';
 

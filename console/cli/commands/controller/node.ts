@@ -260,7 +260,7 @@ export const nodeCommand = defineCommand({
       );
     }
     const stop = stopSignal(context, given.exitWithParent);
-    const { runController, timingOf } = await import('../../../../node/server/start/index.js');
+    const { runController, timingOf } = await import('../../../../node/server/run.js');
     const nats = connectionOptions(given);
     const starting = runController({
       timing: timingOf(given.electionTimeout, given.heartbeatInterval),

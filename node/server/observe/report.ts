@@ -6,11 +6,11 @@ import { defaultTiming } from '../../cluster/timing.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
 import type { CommonParts } from '../common.js';
 import type { ScheduledBackups } from '../leader/backups.js';
-import type { ControllerFacts } from '../observe/index.js';
+import { buildStatus } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { Services } from '../services.js';
 import type { Watches } from '../watch/index.js';
-import { buildStatus } from './status.js';
+import type { ControllerFacts } from './index.js';
 
 export interface ReportSources {
   readonly replica: LocalReplica;

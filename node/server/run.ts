@@ -1,37 +1,32 @@
 /** Starts one controller: storage, connections, then the controller itself. Stops them in the opposite order. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  type ConnectionOptions,
-  type NatsConnection,
-  NatsEvents,
-  openConnection,
-} from '../../../messaging/connection.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { denialOf } from '../../../messaging/nats-failure.js';
-import { protocolMaxVariable, supportedVersions } from '../../../messaging/protocol.js';
-import { lackSentence, lacksOf } from '../../../messaging/security.js';
-import { ownFirst } from '../../../messaging/server-order.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
-import { softwareVersion } from '../../../messaging/version.js';
-import { systemClock } from '../../cluster/clock.js';
-import { decideStart, type StartAction } from '../../cluster/decide-start.js';
+import { type ConnectionOptions, type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { denialOf } from '../../messaging/nats-failure.js';
+import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
+import { lackSentence, lacksOf } from '../../messaging/security.js';
+import { ownFirst } from '../../messaging/server-order.js';
+import { subjectsOf } from '../../messaging/subjects.js';
+import { softwareVersion } from '../../messaging/version.js';
+import { systemClock } from '../cluster/clock.js';
+import { decideStart, type StartAction } from '../cluster/decide-start.js';
 import {
   type DirectoryLock,
   type DirectoryStorage,
   inspectDirectory,
   lockDirectory,
   openStorage,
-} from '../../storage/index.js';
-import { answerAsNatsService } from '../api/nats-service.js';
-import type { Connections } from '../common.js';
-import { type Beginning, Controller } from '../controller.js';
-import { createLog, type Log } from '../log/index.js';
-import { LogLevels } from '../log/levels.js';
-import { type ConnectionName, connectionNames, Observer } from '../observe/index.js';
+} from '../storage/index.js';
+import { answerAsNatsService } from './api/nats-service.js';
+import type { Connections } from './common.js';
 import type { ControllerConfig } from './config.js';
-import { returnHome } from './home-server.js';
+import { type Beginning, Controller } from './controller.js';
+import { createLog, type Log } from './log/index.js';
+import { LogLevels } from './log/levels.js';
+import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
+import { returnHome } from './start/home-server.js';
 
-export { timingOf } from '../../cluster/timing.js';
+export { timingOf } from '../cluster/timing.js';
 export type { ControllerConfig } from './config.js';
 
 export interface RunningController {

@@ -1,13 +1,13 @@
 /** The configuration of one controller. */
 
-import type { ConnectionOptions } from '../../../messaging/connection.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
-import type { CompactionPolicy } from '../../cluster/compaction.js';
-import type { MemberTiming } from '../../cluster/timing.js';
-import type { ModeChangeStep } from '../../storage/index.js';
-import type { HistoryLimits } from '../history/index.js';
-import type { BackupSchedule } from '../leader/backups.js';
-import type { LogLevel } from '../log/index.js';
+import type { ConnectionOptions } from '../../messaging/connection.js';
+import type { VersionRange } from '../../messaging/protocol.js';
+import type { CompactionPolicy } from '../cluster/compaction.js';
+import type { MemberTiming } from '../cluster/timing.js';
+import type { ModeChangeStep } from '../storage/index.js';
+import type { HistoryLimits } from './history/index.js';
+import type { BackupSchedule } from './leader/backups.js';
+import type { LogLevel } from './log/index.js';
 
 /** Where health and metrics are served over HTTP. `default`: on loopback, on the first free port of a small range. */
 export type HttpWanted =
