@@ -1,10 +1,16 @@
-/** The advice for a controller that is out of service for damage. test/e2e/damage.test.ts tests the behaviour. */
+/** The advice and the marks of a controller that is out of service. test/e2e tests the behaviour: damage, recover. */
+
+import { join } from 'node:path';
 import test from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
+import { systemClock } from '../../node/cluster/clock.js';
+import { writeWhenRoom } from '../../node/cluster/full-disk.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
 import { LostPast } from '../../node/server/watch/lost-past.js';
+import { SqliteRaftStore } from '../../node/storage/log/raft-store.js';
 import { metaAt } from '../storage/model-store-contract.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
 
 function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isReadable = true): string {
   const clock = { now: () => 0, monotonicMs: () => 0, after: () => () => undefined, every: () => () => undefined };
@@ -42,4 +48,27 @@ test('where nobody else holds the model there is nobody to replace it, and nothi
     t.regex(remedy, /`quorate doctor --data-dir '\/var\/my data'`/);
     t.notRegex(remedy, /members replace|reset/);
   }
+});
+
+test('a mark that met a full disk is written when there is room', (t) => {
+  const due: (() => void)[] = [];
+  const after = (_delayMs: number, call: () => void) => {
+    due.push(call);
+    return () => undefined;
+  };
+  let attempts = 0;
+  writeWhenRoom({ ...systemClock, after }, () => {
+    attempts += 1;
+    if (attempts < 3) throw new QuorateError('storage-full');
+  });
+  for (const call of due) call();
+  t.is(attempts, 3);
+});
+
+test('a member counts as left behind even if its mark could not be written', (t) => {
+  const store = new SqliteRaftStore(join(temporaryDirectory(), 'raft.db'));
+  store.close();
+  const mark = { by: 'n2', index: 3, leftBehindBy: { id: 'newer', epoch: 1_001 } };
+  t.throws(() => store.markRemoved(mark));
+  t.deepEqual(store.removedMark(), mark);
 });
