@@ -130,46 +130,50 @@ test('what expires is told a month before, and is wrong three days before', (t) 
 
 // ------------------------------------------------------------------------------------------------------------ real servers
 
-test('three servers of one NATS cluster: all that is needed is there; one that is not in it is found by trying', async (t) => {
-  t.timeout(120_000);
-  const one = await startNatsServer({ cluster: { name: 'c', routes: [] } });
-  const routes = [one.clusterUrl ?? ''];
-  const two = await startNatsServer({ cluster: { name: 'c', routes } });
-  const three = await startNatsServer({ cluster: { name: 'c', routes } });
-  const stranger = await startNatsServer();
-  const fine = await check(
-    t,
-    '--nats',
-    [one, two, three].map(({ url }) => url).join(','),
-    '--role',
-    'controller',
-    '--id',
-    'n1',
-  );
-  t.deepEqual(
-    fine.findings.filter(({ outcome }) => outcome !== 'ok'),
-    [],
-  );
-  t.is(fine.code, 0);
-  t.is(fine.servers.length, 3);
-  t.regex(
-    fine.found('nats-routes')[0]?.sentence ?? '',
-    /messages pass between all servers, in [\d.]+ ms at most \(tested\)/,
-  );
+// One at a time, because the command measures round trips in this process.
+test.serial(
+  'three servers of one NATS cluster: all that is needed is there; one that is not in it is found by trying',
+  async (t) => {
+    t.timeout(120_000);
+    const one = await startNatsServer({ cluster: { name: 'c', routes: [] } });
+    const routes = [one.clusterUrl ?? ''];
+    const two = await startNatsServer({ cluster: { name: 'c', routes } });
+    const three = await startNatsServer({ cluster: { name: 'c', routes } });
+    const stranger = await startNatsServer();
+    const fine = await check(
+      t,
+      '--nats',
+      [one, two, three].map(({ url }) => url).join(','),
+      '--role',
+      'controller',
+      '--id',
+      'n1',
+    );
+    t.deepEqual(
+      fine.findings.filter(({ outcome }) => outcome !== 'ok'),
+      [],
+    );
+    t.is(fine.code, 0);
+    t.is(fine.servers.length, 3);
+    t.regex(
+      fine.found('nats-routes')[0]?.sentence ?? '',
+      /messages pass between all servers, in [\d.]+ ms at most \(tested\)/,
+    );
 
-  const apart = await check(t, '--nats', `${one.url},${stranger.url}`);
-  t.is(apart.code, 1);
-  t.deepEqual(apart.outcomes('nats-routes'), ['fail', 'fail']);
+    const apart = await check(t, '--nats', `${one.url},${stranger.url}`);
+    t.is(apart.code, 1);
+    t.deepEqual(apart.outcomes('nats-routes'), ['fail', 'fail']);
 
-  await stranger.stop();
-  const gone = await check(t, '--nats', `${one.url},${stranger.url}`);
-  t.is(gone.code, 1);
-  t.deepEqual(gone.outcomes('nats-connection'), ['ok', 'fail']);
-  t.regex(gone.found('nats-connection')[1]?.sentence ?? '', /nothing listens there/);
-  await Promise.all([one, two, three].map((each) => each.stop()));
-});
+    await stranger.stop();
+    const gone = await check(t, '--nats', `${one.url},${stranger.url}`);
+    t.is(gone.code, 1);
+    t.deepEqual(gone.outcomes('nats-connection'), ['ok', 'fail']);
+    t.regex(gone.found('nats-connection')[1]?.sentence ?? '', /nothing listens there/);
+    await Promise.all([one, two, three].map((each) => each.stop()));
+  },
+);
 
-test('permissions are tried: what a role lacks is named, and a wrong password is one', async (t) => {
+test.serial('permissions are tried: what a role lacks is named, and a wrong password is one', async (t) => {
   t.timeout(120_000);
   const nats = await startNatsServer({
     config: `max_payload: 65536
@@ -210,41 +214,44 @@ test('permissions are tried: what a role lacks is named, and a wrong password is
   await nats.stop();
 });
 
-test('what `quorate auth` grants to each role is all that the role is checked for, and no more than that', async (t) => {
-  t.timeout(120_000);
-  const identities = [
-    { role: 'controller', name: 'n1' },
-    { role: 'router', name: 'r1' },
-    { role: 'operator', name: 'alice', access: 'admin' },
-    { role: 'operator', name: 'bob', access: 'read-only' },
-  ] as const;
-  const nats = await startSecuredServer({ cluster: 'demo', identities });
-  const as = (who: (typeof identities)[number], role: string, id = who.name) => {
-    const { servers, nkeySeedFile, tls } = nats.credentials(who);
-    const files = ['--nkey-seed-file', nkeySeedFile ?? '', '--tls-ca', tls?.caFile ?? ''];
-    return check(t, '--nats', servers.join(','), '--cluster', 'demo', ...files, '--role', role, '--id', id);
-  };
-  const [controller, router, alice, bob] = identities;
-  for (const [who, role] of [
-    [controller, 'controller'],
-    [router, 'router'],
-    [alice, 'operator'],
-    [bob, 'read-only'],
-  ] as const) {
-    const { findings, code } = await as(who, role);
-    t.deepEqual(
-      findings.filter(({ outcome }) => outcome === 'fail'),
-      [],
-      role,
-    );
-    t.is(code, 0);
-  }
-  const pretender = await as(router, 'controller', 'n1');
-  t.deepEqual(pretender.outcomes('nats-permissions'), ['fail']);
-  const bold = await as(bob, 'operator');
-  t.regex(bold.found('nats-permissions')[0]?.sentence ?? '', /refused .*quorate\.demo\.api\./);
-  await nats.process.stop();
-});
+test.serial(
+  'what `quorate auth` grants to each role is all that the role is checked for, and no more than that',
+  async (t) => {
+    t.timeout(120_000);
+    const identities = [
+      { role: 'controller', name: 'n1' },
+      { role: 'router', name: 'r1' },
+      { role: 'operator', name: 'alice', access: 'admin' },
+      { role: 'operator', name: 'bob', access: 'read-only' },
+    ] as const;
+    const nats = await startSecuredServer({ cluster: 'demo', identities });
+    const as = (who: (typeof identities)[number], role: string, id = who.name) => {
+      const { servers, nkeySeedFile, tls } = nats.credentials(who);
+      const files = ['--nkey-seed-file', nkeySeedFile ?? '', '--tls-ca', tls?.caFile ?? ''];
+      return check(t, '--nats', servers.join(','), '--cluster', 'demo', ...files, '--role', role, '--id', id);
+    };
+    const [controller, router, alice, bob] = identities;
+    for (const [who, role] of [
+      [controller, 'controller'],
+      [router, 'router'],
+      [alice, 'operator'],
+      [bob, 'read-only'],
+    ] as const) {
+      const { findings, code } = await as(who, role);
+      t.deepEqual(
+        findings.filter(({ outcome }) => outcome === 'fail'),
+        [],
+        role,
+      );
+      t.is(code, 0);
+    }
+    const pretender = await as(router, 'controller', 'n1');
+    t.deepEqual(pretender.outcomes('nats-permissions'), ['fail']);
+    const bold = await as(bob, 'operator');
+    t.regex(bold.found('nats-permissions')[0]?.sentence ?? '', /refused .*quorate\.demo\.api\./);
+    await nats.process.stop();
+  },
+);
 
 test('a file that is given and is not there is named before anything is tried', async (t) => {
   const { code, stderr } = await runQuorate([
