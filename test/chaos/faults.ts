@@ -64,6 +64,9 @@ class Injector {
   }
 
   async carryOut(fault: Fault): Promise<void> {
+    // While all controllers are down, a fault waits: it may be the only one of its kind in the round.
+    while (this.#freeControllers().length === 0)
+      await eventually(() => this.#freeControllers().length > 0, { what: 'a controller to run again' });
     this.findDead();
     const { lastsMs } = fault;
     switch (fault.kind) {
