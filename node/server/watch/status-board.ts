@@ -17,6 +17,17 @@ export interface HeardStatus {
   readonly strayAtMs: number;
 }
 
+interface StatusBoardOptions {
+  readonly connection: NatsConnection;
+  readonly subjects: Subjects;
+  readonly clock: Clock;
+  readonly nodeId: string;
+  /** Called when a status names another controller than its subject. */
+  readonly onMismatch: (claimed: string, bound: string) => void;
+  /** Called when another process uses this controller's id. */
+  readonly onTwin: (status: NodeStatus) => void;
+}
+
 /** Bound on statuses per second. A controller publishes one every 25 ms at most, so this leaves room. */
 const statusesPerSecondMax = 200;
 /** Bound on the size of a status, above that of the largest possible cluster. */
@@ -28,31 +39,13 @@ const controllersMax = 128;
 
 export class StatusBoard {
   readonly #heard = new Map<string, HeardStatus>();
-  readonly #options: {
-    readonly connection: NatsConnection;
-    readonly subjects: Subjects;
-    readonly clock: Clock;
-    readonly nodeId: string;
-    /** Called when a status names another controller than its subject. */
-    readonly onMismatch: (claimed: string, bound: string) => void;
-    /** Called when another process uses this controller's id. */
-    readonly onTwin: (status: NodeStatus) => void;
-  };
+  readonly #options: StatusBoardOptions;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
   readonly #limits: SenderLimits;
   #subscription: Subscription | undefined;
   undecodable = 0;
 
-  constructor(options: {
-    readonly connection: NatsConnection;
-    readonly subjects: Subjects;
-    readonly clock: Clock;
-    readonly nodeId: string;
-    /** Called when a status names another controller than its subject. */
-    readonly onMismatch: (claimed: string, bound: string) => void;
-    /** Called when another process uses this controller's id. */
-    readonly onTwin: (status: NodeStatus) => void;
-  }) {
+  constructor(options: StatusBoardOptions) {
     this.#options = options;
     this.#limits = new SenderLimits({
       perSecondMax: statusesPerSecondMax,
