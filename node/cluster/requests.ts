@@ -3,6 +3,15 @@ import { isErrorCode, QuorateError } from '../../messaging/errors.js';
 import { type Command, encodeCommand } from '../model/index.js';
 import type { AppliedEntry, Replica } from './replica.js';
 
+/** The id and the sender of a request. */
+export interface RequestContext {
+  readonly requestId: string;
+  /** Name of the sender, which the NATS permissions bind to the subject. */
+  readonly from: string;
+  /** The client's own description of where it runs. */
+  readonly origin: string | null;
+}
+
 export function propose(replica: Replica, command: Command): Promise<AppliedEntry> {
   return new Promise((resolve, reject) => {
     replica.propose(encodeCommand(command), (result) => (result.ok ? resolve(result.entry) : reject(result.error)));

@@ -5,8 +5,6 @@ import type { VersionRange } from '../../messaging/protocol.js';
 import type { CompactionPolicy } from '../cluster/compaction.js';
 import type { MemberTiming } from '../cluster/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';
-import type { HistoryLimits } from './history/index.js';
-import type { BackupSchedule } from './leader/backups.js';
 import type { LogLevel } from './log/index.js';
 
 /** Where health and metrics are served over HTTP. `default`: on loopback, on the first free port of a small range. */
@@ -14,6 +12,19 @@ export type HttpWanted =
   | { readonly type: 'off' }
   | { readonly type: 'default' }
   | { readonly type: 'address'; readonly host: string; readonly port: number };
+
+export interface HistoryLimits {
+  /** Events are kept for this long. */
+  readonly keepMs: number;
+  readonly eventsMax: number;
+}
+
+export interface BackupSchedule {
+  readonly directory: string;
+  readonly everyMs: number;
+  /** Number of backups to keep; at least 1. */
+  readonly keep: number;
+}
 
 export interface ControllerConfig {
   readonly cluster: string;

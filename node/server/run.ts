@@ -18,9 +18,9 @@ import {
   openStorage,
 } from '../storage/index.js';
 import { answerAsNatsService } from './api/nats-service.js';
-import type { Connections } from './common.js';
+import type { Connections } from './common/index.js';
 import type { ControllerConfig } from './config.js';
-import { type Beginning, Controller } from './controller.js';
+import { type Beginning, Controller } from './controller/index.js';
 import { createLog, type Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';

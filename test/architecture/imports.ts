@@ -16,6 +16,13 @@ export interface Direction {
   readonly lazily?: { readonly files: readonly string[]; readonly folders: readonly string[] };
 }
 
+/** The rooms of `node/server`, from the bottom up. Each may import those before it. */
+const serverRooms = [
+  ...['log', 'limits', 'config', 'routers', 'publish', 'common', 'watch', 'replica', 'history', 'operations'],
+  ...['leader', 'start', 'api', 'observe', 'controller', 'run'],
+].map((room) => `node/server/${room}`);
+const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/cluster', 'node/workflows'];
+
 export const directions: readonly Direction[] = [
   { folder: 'messaging', ours: [], packages: true },
   { folder: 'node/raft', ours: [], packages: false },
@@ -27,7 +34,7 @@ export const directions: readonly Direction[] = [
     ours: ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/cluster'],
     packages: true,
   },
-  { folder: 'node', ours: ['messaging', 'node'], packages: true },
+  ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),
   {
     folder: 'console',
     ours: ['messaging'],
@@ -78,7 +85,9 @@ export function importsOf(source: string): readonly Import[] {
   });
 }
 
-const isBelow = (file: string, folder: string): boolean => file === folder || file.startsWith(`${folder}/`);
+/** A single file may take the place of a folder. */
+const isBelow = (file: string, folder: string): boolean =>
+  file.replace(/\.[jt]s$/, '') === folder || file.startsWith(`${folder}/`);
 
 /** Where a relative import of a file leads, as a path from the root. */
 function resolve(file: string, specifier: string): string {

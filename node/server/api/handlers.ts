@@ -7,6 +7,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { AppliedEntry, Replica } from '../../cluster/replica.js';
+import type { RequestContext } from '../../cluster/requests.js';
 import { propose, readBarrier, refusalOf } from '../../cluster/requests.js';
 import {
   type EntityCommand,
@@ -22,12 +23,13 @@ import { type Configuration, membersOf } from '../../raft/index.js';
 import { type CataloguedSnapshot, type DirectoryStorage, listSnapshots, type Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
 import type { History } from '../history/index.js';
+import type { Reading } from '../limits/answers.js';
 import type { LogLevels } from '../log/levels.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { RouterService } from '../routers/index.js';
 import type { Recovery } from '../start/recovery.js';
-import type { ApiHandlers, Reading, RequestContext } from './index.js';
+import type { ApiHandlers } from './index.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
 import { Repeats } from './repeats.js';

@@ -23,24 +23,11 @@ import {
   subjectRest,
   subjectToken,
 } from '../../../messaging/subjects.js';
+import type { RequestContext } from '../../cluster/requests.js';
+import { encodeAnswer, type Reading } from '../limits/answers.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';
 import type { Log } from '../log/index.js';
-import { encodeAnswer } from './answers.js';
-
-export interface RequestContext {
-  readonly requestId: string;
-  /** Name of the sender, which the NATS permissions bind to the subject. */
-  readonly from: string;
-  /** The client's own description of where it runs. */
-  readonly origin: string | null;
-}
-
-/**
- * A long read, done in pieces and encoded as soon as it is complete, so that no result waits in memory. It is called again
- * until it returns a result.
- */
-export type Reading<Result> = () => Result | undefined;
 
 export type ApiHandlers = {
   readonly [V in ApiVerb]: (

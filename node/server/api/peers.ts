@@ -1,66 +1,18 @@
 /** Requests between controllers besides Raft: snapshots, and the facts for a join or a removal. */
-import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
 import { decode, encode } from '@msgpack/msgpack';
-import * as z from 'zod';
+import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
-import { positionSchema } from '../../../messaging/position.js';
-import { versionRangeSchema } from '../../../messaging/protocol.js';
-import { stagedStateSchema } from '../../../messaging/schemas/api.js';
-import { sha256Schema } from '../../../messaging/schemas/operations.js';
-import { nodeStateSchema } from '../../../messaging/schemas/status.js';
+import {
+  type MembershipAnswer,
+  type Probe,
+  prepareSchema,
+  type RestoreAnswer,
+  type RestoreAsk,
+  restoreAskSchema,
+  restoreDiscardSchema,
+} from '../../cluster/peer-messages.js';
 import type { PeerVerb } from '../../cluster/transport.js';
 import { type ClusterPlan, clusterPlanSchema, promiseAskSchema } from '../start/founding.js';
-
-export const probeSchema = z.object({
-  node: z.string(),
-  name: z.string(),
-  state: nodeStateSchema,
-  cluster: z.string(),
-  clusterId: z.string().nullable(),
-  version: z.string(),
-  protocol: versionRangeSchema,
-  addresses: z.array(z.string()),
-  diskFreeBytes: z.number(),
-  /** Median of a few small writes with a sync, measured there. */
-  syncLatencyMs: z.number(),
-  maxPayloadBytes: z.number(),
-  /** Subjects that it tried to use just now and was not allowed to. */
-  deniedSubjects: z.array(z.string()),
-});
-export type Probe = z.infer<typeof probeSchema>;
-
-export const membershipSchema = z.object({
-  state: nodeStateSchema,
-  clusterId: z.string().nullable(),
-  position: positionSchema.nullable(),
-  /** The peer's clock when it answered, in milliseconds since 1970. */
-  now: z.number(),
-});
-export type MembershipAnswer = z.infer<typeof membershipSchema>;
-
-export const restoreAskSchema = z.object({
-  sha256: sha256Schema,
-  sizeBytes: z.int().min(1),
-  /** The member that has the file; null: only report what is here. */
-  fetchFrom: z.string().nullable(),
-});
-export type RestoreAsk = z.infer<typeof restoreAskSchema>;
-
-export const restoreAnswerSchema = z.object({
-  state: stagedStateSchema,
-  receivedBytes: z.int().min(0),
-  /** Reason for a failed transfer. */
-  problem: z.string().nullable(),
-  diskFreeBytes: z.number(),
-  /** Size of the peer's model. */
-  modelBytes: z.number(),
-});
-export type RestoreAnswer = z.infer<typeof restoreAnswerSchema>;
-
-export const restoreDiscardSchema = z.object({ sha256: sha256Schema });
-
-export const prepareSchema = z.object({ clusterId: z.string().min(1).max(64) });
 
 export interface PeerSources {
   readonly probe: (from: string) => Promise<Probe>;
@@ -126,26 +78,4 @@ export async function answerPeer(
     default:
       throw new QuorateError('unknown-verb', `this controller does not answer ${verb}`);
   }
-}
-
-const syncSamples = 5;
-
-export function measureDisk(directory: string): { readonly diskFreeBytes: number; readonly syncLatencyMs: number } {
-  const { bavail, bsize } = statfsSync(directory);
-  const path = join(directory, `.probe-${process.pid}`);
-  const file = openSync(path, 'w', 0o600);
-  const durations: number[] = [];
-  try {
-    for (let sample = 0; sample < syncSamples; sample += 1) {
-      const began = performance.now();
-      writeSync(file, new Uint8Array(4096));
-      fdatasyncSync(file);
-      durations.push(performance.now() - began);
-    }
-  } finally {
-    closeSync(file);
-    unlinkSync(path);
-  }
-  durations.sort((a, b) => a - b);
-  return { diskFreeBytes: bavail * bsize, syncLatencyMs: durations[Math.floor(durations.length / 2)] ?? 0 };
 }

@@ -17,16 +17,13 @@ import type { Subjects } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ModelStore } from '../../model/index.js';
 import { type HistoryRow, HistoryStore, historyFileName } from '../../storage/index.js';
-import type { Reading } from '../api/index.js';
+import type { HistoryLimits } from '../config.js';
+import type { Reading } from '../limits/answers.js';
 import type { Log } from '../log/index.js';
+import type { LastRun } from '../publish/events.js';
 import { type ExchangePeers, HistoryExchange } from './exchange.js';
 import { readPage } from './page.js';
 
-export interface HistoryLimits {
-  /** Events are kept for this long. */
-  readonly keepMs: number;
-  readonly eventsMax: number;
-}
 export const historyLimitsDefault: HistoryLimits = { keepMs: 30 * 24 * 3_600_000, eventsMax: 100_000 };
 
 export interface HistoryOptions {
@@ -56,14 +53,6 @@ const againAfterMs = 5_000;
 const pruneEveryMs = 60_000;
 /** After a crash, the time at which this controller ran last is known this exactly. */
 const noteRunningEveryMs = 2_000;
-
-/** The end of this controller's life before this one. */
-export interface LastRun {
-  /** Milliseconds since 1970. */
-  readonly endedAt: number;
-  /** False: it was killed, or crashed. */
-  readonly stopped: boolean;
-}
 
 export class History {
   readonly #options: HistoryOptions;

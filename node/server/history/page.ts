@@ -5,7 +5,7 @@ import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';
 import type { ChangeRow, ModelStore } from '../../model/index.js';
 import type { HistoryRow, HistoryStore } from '../../storage/index.js';
-import type { Reading } from '../api/index.js';
+import type { Reading } from '../limits/answers.js';
 import { changeEvent } from '../publish/events.js';
 
 export interface PageSources {

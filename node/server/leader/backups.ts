@@ -18,15 +18,9 @@ import {
   type SnapshotManifest,
   type SnapshotOrigin,
 } from '../../storage/index.js';
+import type { BackupSchedule } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
-
-export interface BackupSchedule {
-  readonly directory: string;
-  readonly everyMs: number;
-  /** Number of backups to keep; at least 1. */
-  readonly keep: number;
-}
 
 export interface BackupOptions {
   readonly schedule: BackupSchedule;

@@ -10,6 +10,7 @@ import type { Member as MemberRecord, ProgressView } from '../../../messaging/sc
 import type { Subjects } from '../../../messaging/subjects.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import type { Clock } from '../../cluster/clock.js';
+import { type MembershipAnswer, membershipSchema, probeSchema } from '../../cluster/peer-messages.js';
 import type { Replica } from '../../cluster/replica.js';
 import { propose, refusalOf } from '../../cluster/requests.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
@@ -20,7 +21,6 @@ import type { ControllerStorage } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import { inWords, workflowOf } from '../../workflows/all.js';
 import type { Facts, Probe } from '../../workflows/facts.js';
-import { type MembershipAnswer, membershipSchema, probeSchema } from '../api/peers.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';

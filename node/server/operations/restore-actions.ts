@@ -5,13 +5,13 @@ import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { AppliedEntry } from '../../cluster/member.js';
+import { restoreAnswerSchema } from '../../cluster/peer-messages.js';
 import { refusalOf } from '../../cluster/requests.js';
 import { createTimeline } from '../../cluster/timeline.js';
 import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
-import { restoreAnswerSchema } from '../api/peers.js';
 import type { WorkflowSources } from './actions.js';
 
 const askTimeoutMs = 3_000;

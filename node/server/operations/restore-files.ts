@@ -10,6 +10,7 @@ import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { Clock } from '../../cluster/clock.js';
+import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../cluster/peer-messages.js';
 import { chunkBytesMax, defaultPace, pullChunks } from '../../cluster/snapshot-transfer.js';
 import type { Transport } from '../../cluster/transport.js';
 import { findKind, isUnderWay } from '../../model/index.js';
@@ -22,7 +23,6 @@ import type {
   StagingMeta,
   Storage,
 } from '../../storage/index.js';
-import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../api/peers.js';
 import type { Log } from '../log/index.js';
 
 export interface RestoreFilesOptions {

@@ -19,12 +19,19 @@ import type { Subjects } from '../../../messaging/subjects.js';
 import { formatDuration } from '../../../messaging/words.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ChangeRow } from '../../model/store.js';
-import type { LastRun } from '../history/index.js';
 import type { Log } from '../log/index.js';
 import type { RouterServiceEvent } from '../routers/index.js';
 
 type CommonField = 'v' | 'event_src_id' | 'timestamp' | 'event_id' | 'timeline';
 type MadeHere = CommonField | 'namespace';
+
+/** The end of this controller's life before this one. */
+export interface LastRun {
+  /** Milliseconds since 1970. */
+  readonly endedAt: number;
+  /** False: it was killed, or crashed. */
+  readonly stopped: boolean;
+}
 
 export interface EventPublisherOptions {
   readonly connection: NatsConnection;

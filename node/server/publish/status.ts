@@ -17,7 +17,7 @@ import type { Replica } from '../../cluster/replica.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
-import type { Holdings } from '../watch/holdings.js';
+import type { Holdings } from './holdings.js';
 
 export interface StatusSources {
   readonly config: ControllerConfig;

@@ -8,7 +8,7 @@ import { Member, type MemberListener } from '../../cluster/member.js';
 import { CurrentReplica, type Replica } from '../../cluster/replica.js';
 import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
 import { Standalone } from '../../cluster/standalone.js';
-import type { CommonParts } from '../common.js';
+import type { CommonParts } from '../common/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
 

@@ -1,7 +1,6 @@
 /** Exchanges the replica of a running controller when a migration makes a standalone controller a cluster, or the reverse. */
 import type { ModeChange } from '../../storage/index.js';
-import type { CommonParts } from '../common.js';
-import type { Services } from '../services.js';
+import type { CommonParts } from '../common/index.js';
 import type { LocalReplica } from './local-replica.js';
 
 /** A single voter elects itself at once; if that takes longer than this, something is wrong. */
@@ -12,7 +11,7 @@ const modeChangePollMs = 5;
 export async function changeMode(
   common: CommonParts,
   replica: LocalReplica,
-  services: Pick<Services, 'setLeading' | 'refresh'>,
+  services: { setLeading(leading: boolean): void; refresh(): void },
   change: ModeChange,
 ): Promise<void> {
   const { storage, log, clock, config, state, events, status } = common;

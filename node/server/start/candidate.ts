@@ -1,11 +1,12 @@
 /** A controller that may join a cluster: the facts that a leader asks for first, and the invitation to join. */
+import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/shell-word.js';
+import type { MembershipAnswer, Probe } from '../../cluster/peer-messages.js';
 import { unknownDebt } from '../../raft/index.js';
-import { type MembershipAnswer, measureDisk, type Probe } from '../api/peers.js';
-import type { CommonParts } from '../common.js';
+import type { CommonParts } from '../common/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
-import type { Services } from '../services.js';
 import type { CredentialTrial } from '../watch/credentials.js';
 
 /** A disk measurement is reused for this long, because each one writes to the disk and waits for it. */
@@ -14,7 +15,7 @@ const diskMeasuredMs = 1_000;
 export interface CandidateSources {
   readonly credentials: CredentialTrial;
   readonly replica: LocalReplica;
-  readonly services: Pick<Services, 'stop'>;
+  readonly services: { stop(): void };
 }
 
 export class Candidate {
@@ -108,4 +109,26 @@ export class Candidate {
     this.#sources.replica.stop();
     status.changed();
   }
+}
+
+const syncSamples = 5;
+
+function measureDisk(directory: string): { readonly diskFreeBytes: number; readonly syncLatencyMs: number } {
+  const { bavail, bsize } = statfsSync(directory);
+  const path = join(directory, `.probe-${process.pid}`);
+  const file = openSync(path, 'w', 0o600);
+  const durations: number[] = [];
+  try {
+    for (let sample = 0; sample < syncSamples; sample += 1) {
+      const began = performance.now();
+      writeSync(file, new Uint8Array(4096));
+      fdatasyncSync(file);
+      durations.push(performance.now() - began);
+    }
+  } finally {
+    closeSync(file);
+    unlinkSync(path);
+  }
+  durations.sort((a, b) => a - b);
+  return { diskFreeBytes: bavail * bsize, syncLatencyMs: durations[Math.floor(durations.length / 2)] ?? 0 };
 }

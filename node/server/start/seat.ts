@@ -12,7 +12,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { isOwnInbox, type Subjects, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
-import { encodeAnswer } from '../api/answers.js';
+import { encodeAnswer } from '../limits/answers.js';
 
 export interface SeatOptions {
   /** Does not hear its own messages. */

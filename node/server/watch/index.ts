@@ -4,11 +4,11 @@
  */
 import { type NatsConnection, openConnection } from '../../../messaging/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
-import type { CommonParts } from '../common.js';
+import type { CommonParts } from '../common/index.js';
 import { Alarms } from '../publish/alarms.js';
+import { Holdings } from '../publish/holdings.js';
 import { CredentialTrial } from './credentials.js';
 import { DiskNews } from './disk.js';
-import { Holdings } from './holdings.js';
 import { LostPast } from './lost-past.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';

@@ -2,19 +2,18 @@
  * One controller, from start to stop: begins as the start-up table decided, and changes its state (blank, member, standalone,
  * removed, damaged) with all that follows from it. `parts.ts` shows what it consists of.
  */
-import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import type { Timeline } from '../../messaging/position.js';
-import type { NodeState } from '../../messaging/schemas/status.js';
-import type { Member } from '../cluster/member.js';
-import { dropDamagedTail } from '../storage/log/lost-past.js';
-import { answerPeer } from './api/peers.js';
-import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
-import { SenderLimits } from './limits/senders.js';
-import type { ConnectionName, ControllerFacts } from './observe/index.js';
-import { Parts } from './parts.js';
-import type { StatusPublisher } from './publish/status.js';
-import type { LocalReplica } from './replica/local-replica.js';
-import type { Services } from './services.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { Timeline } from '../../../messaging/position.js';
+import type { NodeState } from '../../../messaging/schemas/status.js';
+import type { Member } from '../../cluster/member.js';
+import { dropDamagedTail } from '../../storage/log/lost-past.js';
+import { answerPeer } from '../api/peers.js';
+import { type CommonParts, type ControllerOptions, clientOf } from '../common/index.js';
+import type { ControllerState } from '../common/state.js';
+import { SenderLimits } from '../limits/senders.js';
+import type { ConnectionName, ControllerFacts } from '../observe/index.js';
+import type { StatusPublisher } from '../publish/status.js';
+import type { LocalReplica } from '../replica/local-replica.js';
 import {
   type BeginningSources,
   beginCluster,
@@ -23,11 +22,12 @@ import {
   bootstrap,
   listenIfAlone,
   refuseToBeTwin,
-} from './start/beginnings.js';
-import type { ClusterPlan } from './start/founding.js';
-import type { ControllerState } from './state.js';
-import type { Watches } from './watch/index.js';
-import { reuseOf } from './watch/lost-past.js';
+} from '../start/beginnings.js';
+import type { ClusterPlan } from '../start/founding.js';
+import type { Watches } from '../watch/index.js';
+import { reuseOf } from '../watch/lost-past.js';
+import { Parts } from './parts.js';
+import type { Services } from './services.js';
 
 export type Beginning =
   | 'blank'

@@ -6,11 +6,10 @@ import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/
 import type { Clock } from '../../cluster/clock.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { StatusBoard } from './status-board.js';
 
 export interface HoldingsOptions {
   readonly storage: Pick<Storage, 'raft' | 'model'>;
-  readonly board: Pick<StatusBoard, 'all'>;
+  readonly board: { all(): readonly { readonly status: NodeStatus; readonly heardAtMs: number }[] };
   readonly clock: Clock;
 }
 

@@ -1,32 +1,32 @@
 /** The parts of a controller, and how they are connected. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatPosition, type Timeline } from '../../messaging/position.js';
-import { supportedVersions } from '../../messaging/protocol.js';
-import { subjectsOf } from '../../messaging/subjects.js';
-import { NatsTransport } from '../cluster/nats-transport.js';
-import { SnapshotServer } from '../cluster/snapshot-transfer.js';
-import { backupsFolderName } from '../storage/index.js';
-import { createHandlers } from './api/handlers.js';
-import { ApiServer } from './api/index.js';
-import type { PeerSources } from './api/peers.js';
-import { type CommonParts, type ControllerOptions, clientOf } from './common.js';
-import { History } from './history/index.js';
-import { ScheduledBackups } from './leader/backups.js';
-import { prioritiesOf } from './leader/preference.js';
-import { Report } from './observe/report.js';
-import { RestoreFiles } from './operations/restore-files.js';
-import { EventPublisher } from './publish/events.js';
-import { StatusPublisher } from './publish/status.js';
-import { LocalReplica } from './replica/local-replica.js';
+import { formatPosition, type Timeline } from '../../../messaging/position.js';
+import { supportedVersions } from '../../../messaging/protocol.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { NatsTransport } from '../../cluster/nats-transport.js';
+import { SnapshotServer } from '../../cluster/snapshot-transfer.js';
+import { backupsFolderName } from '../../storage/index.js';
+import { createHandlers } from '../api/handlers.js';
+import { ApiServer } from '../api/index.js';
+import type { PeerSources } from '../api/peers.js';
+import { type CommonParts, type ControllerOptions, clientOf } from '../common/index.js';
+import { ControllerState } from '../common/state.js';
+import { History } from '../history/index.js';
+import { ScheduledBackups } from '../leader/backups.js';
+import { prioritiesOf } from '../leader/preference.js';
+import { RestoreFiles } from '../operations/restore-files.js';
+import { EventPublisher } from '../publish/events.js';
+import { StatusPublisher } from '../publish/status.js';
+import { LocalReplica } from '../replica/local-replica.js';
+import { unusedPlan } from '../start/beginnings.js';
+import { Candidate } from '../start/candidate.js';
+import { type ClusterPlan, Founding } from '../start/founding.js';
+import { Recovery } from '../start/recovery.js';
+import { Seat } from '../start/seat.js';
+import { Watches } from '../watch/index.js';
+import { Report } from './report.js';
 import { Services } from './services.js';
-import { unusedPlan } from './start/beginnings.js';
-import { Candidate } from './start/candidate.js';
-import { type ClusterPlan, Founding } from './start/founding.js';
-import { Recovery } from './start/recovery.js';
-import { Seat } from './start/seat.js';
-import { ControllerState } from './state.js';
-import { Watches } from './watch/index.js';
 
 /** Events upon which the controller changes its state. */
 export interface StateChanges {

@@ -1,16 +1,16 @@
 /** Things that most parts of a controller use: its configuration, storage and connections, and where it reports. */
-import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import type { NatsConnection } from '../../messaging/connection.js';
-import type { VersionRange } from '../../messaging/protocol.js';
-import type { Subjects } from '../../messaging/subjects.js';
-import type { Clock } from '../cluster/clock.js';
-import type { NatsTransport } from '../cluster/nats-transport.js';
-import type { DirectoryStorage } from '../storage/index.js';
-import type { ControllerConfig } from './config.js';
-import type { Log } from './log/index.js';
-import type { LogLevels } from './log/levels.js';
-import type { EventPublisher } from './publish/events.js';
-import type { StatusPublisher } from './publish/status.js';
+import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import type { NatsConnection } from '../../../messaging/connection.js';
+import type { VersionRange } from '../../../messaging/protocol.js';
+import type { Subjects } from '../../../messaging/subjects.js';
+import type { Clock } from '../../cluster/clock.js';
+import type { NatsTransport } from '../../cluster/nats-transport.js';
+import type { DirectoryStorage } from '../../storage/index.js';
+import type { ControllerConfig } from '../config.js';
+import type { Log } from '../log/index.js';
+import type { LogLevels } from '../log/levels.js';
+import type { EventPublisher } from '../publish/events.js';
+import type { StatusPublisher } from '../publish/status.js';
 import type { ControllerState } from './state.js';
 
 export interface Connections {

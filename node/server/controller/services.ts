@@ -4,26 +4,26 @@
  */
 import { join } from 'node:path';
 import { encode } from '@msgpack/msgpack';
-import { silentAfterMs } from '../../messaging/health/limits.js';
-import { compareModels } from '../../messaging/model-comparison.js';
-import type { AppliedEntry, Replica } from '../cluster/replica.js';
-import { readBarrier } from '../cluster/requests.js';
-import type { SnapshotServer } from '../cluster/snapshot-transfer.js';
-import { defaultTiming } from '../cluster/timing.js';
-import type { ChangeRow } from '../model/index.js';
-import type { Leadership } from '../raft/index.js';
-import type { ApiServer } from './api/index.js';
-import { type CommonParts, clientOf } from './common.js';
-import { LeaderDuties } from './leader/duties.js';
-import { LateJoins } from './leader/late-joins.js';
-import { LostHistory } from './leader/lost-history.js';
-import { compareEveryMsDefault } from './leader/model-comparison.js';
-import { LeadershipNews } from './leader/news.js';
-import { OperationService } from './operations/index.js';
-import type { RestoreFiles } from './operations/restore-files.js';
-import { CatchUp } from './replica/catch-up.js';
-import type { LocalReplica } from './replica/local-replica.js';
-import { changeMode } from './replica/mode-change.js';
+import { silentAfterMs } from '../../../messaging/health/limits.js';
+import { compareModels } from '../../../messaging/model-comparison.js';
+import type { AppliedEntry, Replica } from '../../cluster/replica.js';
+import { readBarrier } from '../../cluster/requests.js';
+import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
+import { defaultTiming } from '../../cluster/timing.js';
+import type { ChangeRow } from '../../model/index.js';
+import type { Leadership } from '../../raft/index.js';
+import type { ApiServer } from '../api/index.js';
+import { type CommonParts, clientOf } from '../common/index.js';
+import { LeaderDuties } from '../leader/duties.js';
+import { LateJoins } from '../leader/late-joins.js';
+import { LostHistory } from '../leader/lost-history.js';
+import { compareEveryMsDefault } from '../leader/model-comparison.js';
+import { LeadershipNews } from '../leader/news.js';
+import { OperationService } from '../operations/index.js';
+import type { RestoreFiles } from '../operations/restore-files.js';
+import { CatchUp } from '../replica/catch-up.js';
+import type { LocalReplica } from '../replica/local-replica.js';
+import { changeMode } from '../replica/mode-change.js';
 import {
   createRouterService,
   endpointsOf,
@@ -32,8 +32,8 @@ import {
   type RouterService,
   readerOf,
   serviceLimits,
-} from './routers/index.js';
-import type { Watches } from './watch/index.js';
+} from '../routers/index.js';
+import type { Watches } from '../watch/index.js';
 
 /** After a restart, a new leader publishes at most this many of the last changes again. */
 const republishedMax = 1_000;

@@ -14,6 +14,12 @@ const pages = {
   'history.list': 'events',
 } as const satisfies { readonly [V in ApiVerb]?: keyof ApiResult<V> };
 
+/**
+ * A long read, done in pieces and encoded as soon as it is complete, so that no result waits in memory. It is called again
+ * until it returns a result.
+ */
+export type Reading<Result> = () => Result | undefined;
+
 export interface Answering {
   readonly node: string;
   /** `max_payload` of the NATS server. */

@@ -1,8 +1,8 @@
 /** The state of this controller (blank, member, removed, …), and the cluster and the log that it belongs to. */
-import type { Timeline } from '../../messaging/position.js';
-import type { NodeState } from '../../messaging/schemas/status.js';
+import type { Timeline } from '../../../messaging/position.js';
+import type { NodeState } from '../../../messaging/schemas/status.js';
 
-import type { Storage } from '../storage/index.js';
+import type { Storage } from '../../storage/index.js';
 
 /** States that are also the error codes with which requests are refused. */
 const absences = ['stopping', 'removed', 'damaged'] as const;

@@ -4,13 +4,13 @@ import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import { defaultTiming } from '../../cluster/timing.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
-import type { CommonParts } from '../common.js';
+import type { CommonParts } from '../common/index.js';
 import type { ScheduledBackups } from '../leader/backups.js';
+import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
-import type { Services } from '../services.js';
 import type { Watches } from '../watch/index.js';
-import type { ControllerFacts } from './index.js';
+import type { Services } from './services.js';
 
 export interface ReportSources {
   readonly replica: LocalReplica;
