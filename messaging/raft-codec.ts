@@ -363,6 +363,7 @@ function unpackPast(value: unknown): WirePast | Malformed {
     : malformed;
 }
 
+/** `[type, term, index]`, followed by the command (see node/model/commands.ts) or the change of membership. */
 function packEntry(entry: WireEntry): unknown {
   switch (entry.type) {
     case 'empty':

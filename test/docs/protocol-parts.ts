@@ -5,7 +5,6 @@ import { identifierPattern } from '../../messaging/identifiers.js';
 import { type Principal, permissionsOf, readOnlyVerbs } from '../../messaging/permissions.js';
 import { positionSchema, timelineSchema } from '../../messaging/position.js';
 import { versionRangeSchema } from '../../messaging/protocol.js';
-import { raftLayouts, raftMessagesNeed } from '../../messaging/raft-codec.js';
 import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';
 import {
   changeCountSchema,
@@ -56,9 +55,7 @@ import {
   progressSchema,
 } from '../../messaging/schemas/status.js';
 import { subjectPatternsOf } from '../../messaging/subjects.js';
-import { laneOf } from '../../node/cluster/transport.js';
 import { kinds } from '../../node/model/kinds/index.js';
-import type { Message } from '../../node/raft/index.js';
 
 import { type NamedSchema, SchemaTables } from './schema-tables.js';
 
@@ -137,7 +134,7 @@ function titled(title: string, fields: string): string {
 
 // --------------------------------------------------------------------------------------------------------------- parts
 
-const asked = { leader: 'Ask the leader', any: 'Ask any member', node: 'Ask the controller concerned' } as const;
+const asked = { leader: '', any: ' Ask any member.', node: ' Ask the controller concerned.' } as const;
 
 export const protocolParts: Readonly<Record<string, () => string>> = {
   verbs: () =>
@@ -145,7 +142,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
       .map(([verb, { params, result, summary, to, changes }]) =>
         [
           `### ${verb}`,
-          `${summary} ${asked[to]}${changes ? '; it changes something' : ''}.`,
+          `${summary}${asked[to]}${changes ? '' : ' Read-only.'}`,
           titled('Parameters', table(`${verb}.params`, params, 'input')),
           titled('Result', table(`${verb}.result`, result, 'output')),
         ]
@@ -197,17 +194,6 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
         ].join('\n\n'),
       )
       .join('\n\n'),
-  'raft messages': () =>
-    [
-      '| number | kind | lane | fields after the term, in order |',
-      '| --- | --- | --- | --- |',
-      ...Object.entries(raftLayouts).map(
-        ([kind, fields], number) =>
-          `| ${number} | ${kind} | ${laneOf({ type: kind } as Message)} | ${fields.map(([name, type]) => `\`${name}\` ${type}`).join(', ') || 'none'} |`,
-      ),
-      '',
-      `\`needs\` is ${raftMessagesNeed} in all of them.`,
-    ].join('\n'),
   ...Object.fromEntries(
     Object.entries(messages).map(([source, schema]) => [
       source,

@@ -1,9 +1,9 @@
-/** The lists of the manual: commands, settings, keys, workflows, JSON output, errors, log codes and metrics. */
+/** The lists of the manual: settings, keys, workflows, JSON output, errors, log codes and metrics. */
 
 import { statusCommand } from '../../console/cli/commands/cluster/status.js';
 import { nodeCommand } from '../../console/cli/commands/controller/node.js';
-import { allSettings, childrenOf } from '../../console/cli/commands/help/help.js';
-import { commands, root } from '../../console/cli/commands/index.js';
+import { allSettings } from '../../console/cli/commands/help/help.js';
+import { commands } from '../../console/cli/commands/index.js';
 import { errorOutputSchema, type JsonOutput, jsonOutputs } from '../../console/cli/output/json-output.js';
 import { bindings, contexts, keyLabel } from '../../console/keys.js';
 import { errorTable } from '../../messaging/errors.js';
@@ -14,7 +14,6 @@ import { metricGroups } from '../../node/server/observe/metric.js';
 import { metrics } from '../../node/server/observe/metrics.js';
 import { workflows } from '../../node/workflows/all.js';
 import type { Workflow } from '../../node/workflows/definition.js';
-import { alertRules } from '../observe/alert-rules.js';
 import { tableOf } from './protocol-parts.js';
 
 const code = (text = ''): string => `\`${text}\``;
@@ -29,14 +28,6 @@ function list(items: readonly (readonly [name: string, text: string])[]): string
 }
 
 export const referenceParts = {
-  commands: () =>
-    list(
-      childrenOf(root, commands).map((each) => {
-        const below = childrenOf(each, commands).map(({ path }) => path.at(-1));
-        const [summary = ''] = each.summary.split(';');
-        return [each.path.join(' '), below.length === 0 ? summary : `${summary} (${codes(below)})`];
-      }),
-    ),
   settings: () => table(['key', 'default', 'flag'], settingRows()),
   'common options': () =>
     table(
@@ -73,15 +64,6 @@ export const referenceParts = {
         Object.entries(conditions).map(([name, meaning]) => [code(`/${probe}`), code(name), meaning]),
       ),
     ),
-  alerts: () =>
-    table(
-      ['alert', 'severity', 'after'],
-      alertRules().map((rule) => [
-        code(rule.alert),
-        rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
-        rule.for ?? 'at once',
-      ]),
-    ),
   metrics: () => metricGroups.map(metricSection).join('\n\n'),
 };
 
@@ -109,6 +91,11 @@ function workflowSection({ name, summary, checks, steps, verifications, controll
   ].join('\n\n');
 }
 
+const describedElsewhere: Readonly<Record<string, string>> = {
+  'context mark': 'As [`context add`](#quorate-context-add).',
+  'model undo': 'The result of [`model.undo`](protocol.md#modelundo).',
+};
+
 /** Each command with a table has a section, because test/released/surface.mjs looks for the promised fields there. */
 function outputs(): string {
   const { operations = [], others = [] } = Object.groupBy(Object.entries(jsonOutputs), ([, { source }]) =>
@@ -118,7 +105,7 @@ function outputs(): string {
     operations.map(([words, { note }]) => `- ${code(words)}${note === undefined ? '' : `. ${note}`}`).join('\n'),
     ...others.map(([words, output]) => {
       const about = `${output.lines === true ? 'One object a line, as things happen. ' : ''}${output.note ?? ''}`;
-      return `${`## quorate ${words}\n${about}`.trim()}\n\n${jsonTable(output)}`;
+      return `${`## quorate ${words}\n${about}`.trim()}\n\n${describedElsewhere[words] ?? jsonTable(output)}`;
     }),
   ].join('\n\n');
 }

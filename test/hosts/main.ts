@@ -1,6 +1,6 @@
 /**
  * `npm run hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three
- * hosts can be. Checks the behaviour that docs/deployment.md promises for each partition.
+ * hosts can be. Checks the behaviour that docs/operations.md promises for each partition.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
