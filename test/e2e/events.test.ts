@@ -41,7 +41,7 @@ test.serial('every change is published, also those that the leader had not publi
   const { entity: shop } = await cluster.api.request('model.create', { kind: 'service', name: 'shop' });
   const patch = { name: 'store', tags: { site: 'oslo' } };
   await cluster.api.request('model.update', { kind: 'service', id: shop.id, patch });
-  const load = startLoad(cluster.api, 16);
+  const load = startLoad(cluster.api, 16, { pauseMs: 30 });
   await load.progress(150);
   const killed = await cluster.leader();
   await cluster.kill(killed);

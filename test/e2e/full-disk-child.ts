@@ -105,7 +105,7 @@ async function leaderIsFull(): Promise<void> {
   cluster.api.watchEvents((event) => {
     if (event.namespace === 'cluster') events.push(event.eventType);
   });
-  const load = startLoad(cluster.api, 4);
+  const load = startLoad(cluster.api, 4, { pauseMs: 30 });
   await load.progress(30);
   const leader = await cluster.leader();
   load.longestGapMs();

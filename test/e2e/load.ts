@@ -22,12 +22,15 @@ export interface Load {
 export interface LoadOptions {
   /** Begins each id; default `load`. */
   readonly label?: string;
-  /** Between an answer and the next request; 0: as fast as the machine can. Writers that never rest take it from all else. */
+  /**
+   * Pause between an answer and the next request. By default it is short while the test waits for writes, and longer while it
+   * waits for anything else, because busy writers would slow that down.
+   */
   readonly pauseMs?: number;
 }
 
 /** `writers` clients, at most one request each under way. A request is retried under its own id until it is answered. */
-export function startLoad(api: ApiClient, writers: number, { label = 'load', pauseMs = 30 }: LoadOptions = {}): Load {
+export function startLoad(api: ApiClient, writers: number, { label = 'load', pauseMs }: LoadOptions = {}): Load {
   const acknowledged: Acknowledged[] = [];
   const failures: string[] = [];
   let stopped = false;
@@ -57,7 +60,7 @@ export function startLoad(api: ApiClient, writers: number, { label = 'load', pau
       } catch (error) {
         failures.push(`${id}: ${error instanceof QuorateError ? `${error.code}: ${error.message}` : String(error)}`);
       }
-      if (pauseMs > 0 && !stopped) await sleep(pauseMs);
+      if (!stopped) await sleep(pauseMs ?? (waiting.length > 0 ? 5 : 120));
     }
   }
 

@@ -66,7 +66,7 @@ test.serial(
   'it is killed again and again while it is written to: all that was acknowledged is there, once',
   async (t) => {
     const cluster = await startCluster({ standalone: true, routers: 1 });
-    const load = startLoad(cluster.api, 8);
+    const load = startLoad(cluster.api, 8, { pauseMs: 30 });
     for (let round = 0; round < 2; round += 1) {
       await load.progress(150);
       await cluster.kill('n1', 'SIGKILL');

@@ -1,4 +1,4 @@
-/** Each rule of the start-up table on a real directory and with a real process: it starts as the table says, or is refused whole. */
+/** Each rule of the start-up table on a real directory: a real process starts as the table says, or the command refuses. */
 import test from 'ava';
 import { ruleFor, type Situation, type StartAction, startRules } from '../../node/cluster/decide-start.js';
 import { lockDirectory, openStorage } from '../../node/storage/index.js';
@@ -7,7 +7,7 @@ import { bytesOf } from '../operator/directories.js';
 import { begin, write } from '../storage/storage-contract.js';
 import { callQuorate } from '../support/cli.js';
 import { type NatsServer, startNatsServer } from '../support/nats.js';
-import { runQuorate, startQuorate } from '../support/process.js';
+import { startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 let nats: NatsServer;
@@ -69,7 +69,7 @@ for (const rule of startRules) {
     const args = argumentsFor(situation, directory);
     if (typeof outcome !== 'string') {
       const before = bytesOf(directory, (path) => /-shm$|^lock\.db/.test(path));
-      const { code, stderr } = await (args[0] === 'node' ? runQuorate : callQuorate)(args, { timeoutMs: 60_000 });
+      const { code, stderr } = await callQuorate(args, { timeoutMs: 60_000 });
       t.is(code, outcome.code === 'invalid-config' ? 2 : 1, stderr);
       t.true(stderr.includes(`(${outcome.code})`), stderr);
       t.deepEqual(

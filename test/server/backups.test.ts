@@ -1,7 +1,7 @@
 /** Scheduled backups, on real files and in virtual time. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
+import ava from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { type BackupOptions, ScheduledBackups } from '../../node/server/leader/backups.js';
 import { createLog } from '../../node/server/log/index.js';
@@ -11,6 +11,9 @@ import { begin, write } from '../storage/storage-contract.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { VirtualClock } from '../workflows/clock.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const everyMs = 3_600_000;
 

@@ -2,12 +2,15 @@
 import { createHash } from 'node:crypto';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
+import ava from 'ava';
 import Database from 'better-sqlite3';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { begin, write } from './storage-contract.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: '1.2.3', now: () => 1_000 };
 

@@ -1,7 +1,7 @@
 /** A snapshot is installed whole or not at all: a crash after each of its steps, one by one. */
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
+import ava from 'ava';
 import { modelHash } from '../../node/model/hash.js';
 import { replaceModel } from '../../node/storage/exchange/install.js';
 import { openStorage, type Storage } from '../../node/storage/index.js';
@@ -11,6 +11,9 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 import { metaAt } from './model-store-contract.js';
 import { entriesFrom } from './raft-store-contract.js';
 import { begin, identity, timeline, transfer, write } from './storage-contract.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
 

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import test from 'ava';
+import ava from 'ava';
 import { decideStart } from '../../node/cluster/decide-start.js';
 import { applyBatch, modelHash } from '../../node/model/index.js';
 import { inspectDirectory, openStorage, type RecoverStep } from '../../node/storage/index.js';
@@ -10,6 +10,9 @@ import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { startProcess } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { about, createOf, firstTimeline, leave, nextTimeline, request, survivor } from './recover-support.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const reopen = (directory: string) => openStorage({ ...about, directory });
 const start = (directory: string) =>

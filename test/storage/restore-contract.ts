@@ -1,5 +1,5 @@
 /** The contract of a restore, run against files and against memory. */
-import type { TestFn } from 'ava';
+import type { SerialFn } from 'ava';
 import { modelHash } from '../../node/model/hash.js';
 import type { ModelMeta } from '../../node/model/store.js';
 import { beginTimeline } from '../../node/model/timeline.js';
@@ -48,7 +48,7 @@ export async function otherModel(storage: Storage, services: number): Promise<Sn
   return storage.createSnapshot();
 }
 
-export function restoreContract(test: TestFn, name: string, makeSetting: (label: string) => StorageSetting): void {
+export function restoreContract(test: SerialFn, name: string, makeSetting: (label: string) => StorageSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
   test(title('a restore takes entities from the file, and keeps operations, members and the log'), async (t) => {

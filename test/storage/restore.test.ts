@@ -1,7 +1,7 @@
 /** A restore exchanges the model whole or not at all: a crash after each of its steps, one by one, on real files. */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import test, { type ExecutionContext } from 'ava';
+import ava, { type ExecutionContext } from 'ava';
 import { decideStart } from '../../node/cluster/decide-start.js';
 import { modelHash } from '../../node/model/hash.js';
 import { type Command, encodeCommand } from '../../node/model/index.js';
@@ -16,6 +16,9 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 import { createOf, request, survivor } from './recover-support.js';
 import { commitEntry, metaAfter, otherModel, restoredTimeline, stageRestore } from './restore-contract.js';
 import { begin, write } from './storage-contract.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
 const wish = { clusterName: 'c', nodeId: 'n1', bootstrap: false, restoreFrom: null, recover: false };

@@ -1,7 +1,7 @@
 /** The contract of a whole data directory, run against files and against memory. */
 
 import { createHash } from 'node:crypto';
-import type { ExecutionContext, TestFn } from 'ava';
+import type { ExecutionContext, SerialFn } from 'ava';
 import { modelHash } from '../../node/model/hash.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import type { SnapshotFile, StagedSnapshot, Staging, Storage } from '../../node/storage/types.js';
@@ -72,7 +72,7 @@ async function rejected(t: ExecutionContext, work: Promise<unknown>, code: strin
   await t.throwsAsync(work, { code });
 }
 
-export function storageContract(test: TestFn, name: string, makeSetting: (label: string) => StorageSetting): void {
+export function storageContract(test: SerialFn, name: string, makeSetting: (label: string) => StorageSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
   test(title('a blank directory is opened again and again, and stays blank'), async (t) => {

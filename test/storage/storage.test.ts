@@ -1,8 +1,11 @@
-import test from 'ava';
+import ava from 'ava';
 import { openStorage, type Storage } from '../../node/storage/index.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { restoreContract } from './restore-contract.js';
 import { storageContract } from './storage-contract.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
 
