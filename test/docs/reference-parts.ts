@@ -14,6 +14,7 @@ import { metricGroups } from '../../node/server/observe/metric.js';
 import { metrics } from '../../node/server/observe/metrics.js';
 import { workflows } from '../../node/workflows/all.js';
 import type { Workflow } from '../../node/workflows/definition.js';
+import { alertRules } from '../observe/alert-rules.js';
 import { tableOf } from './protocol-parts.js';
 
 const code = (text = ''): string => `\`${text}\``;
@@ -63,6 +64,15 @@ export const referenceParts = {
       Object.entries(conditionMeanings).flatMap(([probe, conditions]) =>
         Object.entries(conditions).map(([name, meaning]) => [code(`/${probe}`), code(name), meaning]),
       ),
+    ),
+  alerts: () =>
+    table(
+      ['alert', 'severity', 'after'],
+      alertRules().map((rule) => [
+        code(rule.alert),
+        rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
+        rule.for ?? 'at once',
+      ]),
     ),
   metrics: () => metricGroups.map(metricSection).join('\n\n'),
 };
