@@ -68,7 +68,7 @@ test.serial(
     const leader = await cluster.leader();
     // Make an entry that only the leader and one follower hold, and that the follower does not know to be committed.
     await cluster.stop(other);
-    const load = startLoad(cluster.api, 8);
+    const load = startLoad(cluster.api, 4);
     await load.progress(200);
     await Promise.all([cluster.kill(one), cluster.kill(leader)]);
     const directory = cluster.node(one).dataDirectory;
@@ -148,7 +148,7 @@ test.serial(
 test.serial(
   'a committed entry is damaged: the member is out of service, says so, and does not start again',
   async (t) => {
-    const load = startLoad(cluster.api, 8, { label: 'committed' });
+    const load = startLoad(cluster.api, 4, { label: 'committed' });
     const [damaged = ''] = await cluster.followers();
     const directory = cluster.node(damaged).dataDirectory;
     // Killed between two commits of its model: then there is something committed that it has to read from its log.

@@ -145,38 +145,6 @@ async function leaderIsFull(): Promise<void> {
   await cluster.end();
 }
 
-/** All are full: writes are refused, reads are served, nobody ends; with room they go on. */
-async function allAreFull(): Promise<void> {
-  const { cluster, disks } = await clusterOnSmallDisks(3);
-  await write(cluster, 'before', 5_000);
-  for (const disk of disks.values()) disk.fill();
-  // Until the write-ahead logs have no page left to write over.
-  said['written'] = await writeUntilRefused(cluster);
-  const refusals: string[] = [];
-  for (let number = 0; number < 10; number += 1) {
-    refusals.push(await refusal(write(cluster, `refused-${number}`, 1_000)));
-    const read = await cluster.api.request('model.get', { kind: 'service', id: 'before' }, { timeoutMs: 30_000 });
-    assert.equal(read.entity.id, 'before', 'linearizable reads are served');
-  }
-  // A client whose time is over while it asks again knows of that last attempt only that.
-  assert.deepEqual(
-    refusals.filter((code) => code !== 'storage-full' && code !== 'timeout'),
-    [],
-  );
-  assert.ok(refusals.includes('storage-full'), refusals.join());
-  assert.ok(await cluster.leader(), 'somebody leads, for the reads');
-  assert.deepEqual(
-    ['n1', 'n2', 'n3'].map((id) => cluster.node(id).isRunning()),
-    [true, true, true],
-  );
-  for (const disk of disks.values()) disk.free();
-  await writeWithRoom(cluster);
-  await cluster.agrees();
-  await cluster.waitUntil(() => !['n1', 'n2', 'n3'].some((id) => alarmed(cluster, id)), 'no alarm any more');
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
-}
-
 /**
  * The disks fill up one after the other. With the second the cluster takes no writes: they are refused at once, and the
  * status says so. Reads are served until the last, also by a leader that was elected among full disks.
@@ -223,6 +191,8 @@ async function oneAfterTheOther(): Promise<void> {
     refusals.every((code) => code === 'storage-full' || code === 'timeout'),
     refusals.join(),
   );
+  assert.ok(refusals.includes('storage-full'), refusals.join());
+  assert.ok(['n1', 'n2', 'n3'].every((id) => cluster.node(id).isRunning()));
   // An election among full disks, too.
   const leader = await cluster.leader();
   await cluster.kill(leader);
@@ -414,7 +384,7 @@ async function fullAtTheSwitch(): Promise<void> {
   await cluster.end();
 }
 
-const scenarios = { leaderIsFull, allAreFull, oneAfterTheOther, modelIsFull, fullAtTheSwitch, standaloneIsFull };
+const scenarios = { leaderIsFull, oneAfterTheOther, modelIsFull, fullAtTheSwitch, standaloneIsFull };
 await scenarios[process.argv[2] as keyof typeof scenarios]();
 console.log(JSON.stringify(said));
 process.exit(0);

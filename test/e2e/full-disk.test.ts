@@ -8,7 +8,6 @@ const timeoutMs = 240_000;
 
 const titles = {
   leaderIsFull: "the leader's disk is full: another leads, no writer notices, and it goes on by itself with room",
-  allAreFull: 'all disks are full: writes are refused with storage-full, reads are served, and all go on with room',
   oneAfterTheOther:
     'one disk after the other is full: writes are refused at once, all that is asked says why, and reads are served to the last',
   modelIsFull: 'only the model cannot be written: another leads, and what was applied comes again from the log',

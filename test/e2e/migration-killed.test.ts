@@ -72,7 +72,7 @@ async function operationEnds(api: ApiClient, workflow: string): Promise<void> {
       if (newest.state !== 'done') throw new Error(JSON.stringify(newest, null, 1));
       return true;
     },
-    { what: `the end of ${workflow}`, timeoutMs: 60_000, intervalMs: 50 },
+    { what: `the end of ${workflow}`, timeoutMs: 60_000 },
   );
 }
 

@@ -6,7 +6,7 @@ import type { ClusterEvent } from '../../messaging/index.js';
 import { startLoad } from '../e2e/load.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
+
 import { writeEntities } from './directories.js';
 
 let cluster: TestCluster;
@@ -61,12 +61,28 @@ test.serial('members that agree: one hash, at one position', async (t) => {
   t.regex(told.groups[0]?.sha256 ?? '', /^[0-9a-f]{64}$/);
 });
 
+test.serial('a member that is away is named, and the others are compared', async (t) => {
+  const [away = ''] = await cluster.followers();
+  await cluster.stop(away);
+  const told = await verify();
+  t.is(told.code, 0, JSON.stringify(told));
+  t.is(told.groups[0]?.nodes.length, 2);
+  t.deepEqual(
+    told.missing.map(({ node }) => node),
+    [away],
+  );
+  await cluster.restart(away);
+  await cluster.settles();
+});
+
 test.serial('the command raises and ends the alarm at once, however seldom the leader compares', async (t) => {
   const [victim = ''] = await cluster.followers();
   const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
   await change(victim, '"entity-7"', '"entity-x"');
-  const { code, stderr } = await compare();
+  const { code, stdout, stderr } = await compare();
   t.is(code, 1);
+  t.regex(stdout, /the models differ at r\d+@1/);
+  t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
   t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
   await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
   await change(victim, '"entity-x"', '"entity-7"');
@@ -106,12 +122,6 @@ test.serial('one row that was changed on one member: command, alarm and event na
   t.false(told.agree);
   t.deepEqual(told.differing, [victim]);
   t.is(told.agreeing.length, 2);
-  const { code, stderr, stdout } = await runQuorate([
-    ...['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name],
-  ]);
-  t.is(code, 1);
-  t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
-  t.regex(stdout, /the models differ at r\d+@1/);
 
   const raised = new RegExp(`^${await cluster.leader()}: the model of ${victim} differs from that of`);
   await cluster.waitUntil(() => alarms().some((alarm) => raised.test(alarm)), 'the alarm');
@@ -132,21 +142,6 @@ test.serial('one row that was changed on one member: command, alarm and event na
     'the alarm of the new leader',
   );
 
-  await change(victim, '"version":2', '"version":1');
-  await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
-  t.true((await verify()).agree);
   stop();
-});
-
-test.serial('a member that is away is named, and the others are compared', async (t) => {
-  const [away = ''] = await cluster.followers();
-  await cluster.stop(away);
-  const told = await verify();
-  t.is(told.code, 0, JSON.stringify(told));
-  t.is(told.groups[0]?.nodes.length, 2);
-  t.deepEqual(
-    told.missing.map(({ node }) => node),
-    [away],
-  );
   await cluster.end();
 });

@@ -68,6 +68,6 @@ export async function ended(api: ApiClient, id: string, timeoutMs = 60_000): Pro
       const operation = await api.request('operation.get', { id }, { timeoutMs: 30_000 });
       return operation.finishedAt !== null && operation;
     },
-    { what: `the end of the operation ${id}`, timeoutMs, intervalMs: 50 },
+    { what: `the end of the operation ${id}`, timeoutMs },
   );
 }

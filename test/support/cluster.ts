@@ -118,7 +118,7 @@ const startTimeoutMs = 30_000;
 const operationTimeoutMs = 60_000;
 const agreeTimeoutMs = 30_000;
 const kinds = ['router', 'service', 'identity', 'policy'] as const;
-const askEveryMs = 100;
+const askEveryMs = 250;
 const pageSize = 1000;
 
 interface Managed extends TestProcess {
@@ -333,8 +333,10 @@ class RunningCluster implements TestCluster {
 
   /** Like `waitUntil`, but asks the members meanwhile, because they publish a new index only once a second. */
   async #askUntil(condition: (statuses: Statuses) => boolean, what: string, timeoutMs: number): Promise<Statuses> {
-    const ask = () => this.api.collectStatus(askEveryMs, (status) => this.#heard.set(status.node, status));
-    const asking = setInterval(() => ask().catch(() => undefined), askEveryMs);
+    const ask = (): void =>
+      void this.api.collectStatus(askEveryMs, (status) => this.#heard.set(status.node, status)).catch(() => undefined);
+    const asking = setInterval(ask, askEveryMs);
+    if (!condition(this.statuses())) ask();
     return this.waitUntil(condition, what, timeoutMs).finally(() => clearInterval(asking));
   }
 
@@ -403,7 +405,7 @@ class RunningCluster implements TestCluster {
         const record = await this.api.request('operation.get', { id });
         return record.finishedAt !== null && record;
       },
-      { what: `the end of ${parameters.workflow}`, timeoutMs, intervalMs: 50, show: () => this.#describe() },
+      { what: `the end of ${parameters.workflow}`, timeoutMs, show: () => this.#describe() },
     );
     if (operation.state === 'done') return operation;
     throw new Error(`${parameters.workflow} ended as ${operation.state}: ${JSON.stringify(operation, undefined, 2)}`);

@@ -98,7 +98,7 @@ export async function startTerminal(command: readonly string[], options: Termina
           screen = await capture();
           return typeof expected === 'string' ? screen.includes(expected) : expected.test(screen);
         },
-        { what: `${expected} on the screen`, timeoutMs, intervalMs: 50, show: () => screen },
+        { what: `${expected} on the screen`, timeoutMs, show: () => screen },
       );
       return screen;
     },

@@ -7,7 +7,7 @@ export interface EventuallyOptions<T> {
   readonly what: string;
   /** Default 30,000. */
   readonly timeoutMs?: number;
-  /** Default 20. */
+  /** Default 20. A condition that returns a promise usually asks another process, so its default grows with the wait. */
   readonly intervalMs?: number;
   /** Part of the last value to show after a timeout. Default: the whole value. */
   readonly show?: (last: T) => unknown;
@@ -18,7 +18,8 @@ export class WaitedInVain extends Error {
 }
 
 const defaultTimeoutMs = 30_000;
-const defaultIntervalMs = 20;
+const intervalMinMs = 20;
+const intervalMaxMs = 300;
 
 type Truthy<T> = Exclude<T, false | null | undefined | 0 | ''>;
 
@@ -30,17 +31,15 @@ export async function eventually<T>(
   condition: () => T | Promise<T>,
   options: EventuallyOptions<T>,
 ): Promise<Truthy<Awaited<T>>> {
-  const {
-    what,
-    timeoutMs = defaultTimeoutMs,
-    intervalMs = defaultIntervalMs,
-    show = (last: T): unknown => last,
-  } = options;
+  const { what, timeoutMs = defaultTimeoutMs, intervalMs, show = (last: T): unknown => last } = options;
   const deadline = performance.now() + timeoutMs;
+  let pauseMs = intervalMinMs;
   for (;;) {
     let seen: () => string;
     try {
-      const value = await condition();
+      const asked = condition();
+      if (asked instanceof Promise) pauseMs = Math.min(intervalMaxMs, pauseMs * 1.4);
+      const value = await asked;
       if (value) return value as Truthy<Awaited<T>>;
       seen = () => inspect(show(value), { depth: 6, breakLength: 120 });
     } catch (error) {
@@ -49,7 +48,7 @@ export async function eventually<T>(
     if (performance.now() >= deadline) {
       throw new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms); seen last: ${seen()}`);
     }
-    await sleep(intervalMs);
+    await sleep(intervalMs ?? pauseMs);
   }
 }
 
