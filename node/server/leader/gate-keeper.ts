@@ -64,8 +64,10 @@ export class GateKeeper {
 
   /** Leader only; called again and again. */
   look(): void {
-    const { clock, replica, log, events } = this.#options;
+    const { clock, replica, storage, log, events } = this.#options;
     if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
+    // Gathering the facts reads the records of all operations, and writes wait meanwhile.
+    if (featureGateNames.every((name) => storage.model.record('gate', name) !== undefined)) return;
     const gate = gateToRaise(this.#facts());
     if (gate === null) return;
     this.#proposing = true;
