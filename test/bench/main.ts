@@ -4,8 +4,8 @@
  * by round, so that a machine that is slower for a while is slower for both; what counts is the ratio. CPU time for a request
  * hardly depends on what else the machine does.
  *
- * Both serve requests for a while before the first round. Controllers run for months, and V8 needs some ten seconds of work to
- * compile what they do often; without that, a round would measure the compiler.
+ * Both serve each kind of load for a while before the first round. Controllers run for months, so a round should measure neither
+ * V8's compiler nor the comparison of models that a new leader begins after 30 s, and then repeats only every ten minutes.
  */
 import { findTool } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
@@ -30,7 +30,7 @@ const given = readOptions(
     'warm-up': {
       type: 'string',
       number: 'any',
-      default: '10',
+      default: '20',
       describe: 'seconds of uncounted requests before the rounds',
     },
     'in-flight': { type: 'string', default: '1,64,256', describe: 'requests at a time' },
@@ -141,9 +141,10 @@ function etcdStore(etcd: Etcd): Store {
 
 async function warmUp(stores: { readonly quorate: Store; readonly etcd: Store | undefined }): Promise<void> {
   const whats = given.what.split(',') as What[];
-  const warmUpMs = (Number(given['warm-up']) * 1_000) / whats.length;
-  for (const store of [stores.quorate, stores.etcd])
-    for (const what of whats) if (store !== undefined) await run(store, what, 64, `warm-${what}-`, warmUpMs);
+  const warmUpMs = (Number(given['warm-up']) * 1_000) / (whats.length * inFlightCounts.length);
+  for (const store of [stores.quorate, stores.etcd].filter((each) => each !== undefined))
+    for (const what of whats)
+      for (const inFlight of inFlightCounts) await run(store, what, inFlight, `warm-${what}-${inFlight}-`, warmUpMs);
 }
 
 async function compare(
