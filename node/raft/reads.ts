@@ -1,7 +1,7 @@
 /** Reads: how the leader confirms them, and how a follower requests them (dissertation, section 6.4). */
 import { jointReached } from './quorum.js';
 import type { ReadRequest } from './read-index.js';
-import { broadcastHeartbeat } from './replication.js';
+import { broadcastHeartbeat, sendHeartbeats } from './replication.js';
 import type { LeaderState, MemberState } from './state.js';
 import type { ReadIndexReply, ReadIndexRequest, ReadIndexResult } from './types.js';
 
@@ -24,7 +24,9 @@ export function flushReads(s: MemberState): void {
   }
   if (!readsDue(s)) return;
   lead.reads.begin(s.log.commit);
-  broadcastHeartbeat(s, lead);
+  // The first round in a tick goes to all members, and shows which answer first. The other rounds ask only those.
+  if (lead.quickest === undefined || lead.heartbeatElapsed > 0) broadcastHeartbeat(s, lead);
+  else sendHeartbeats(s, lead, lead.quickest);
   confirmReads(s, lead);
 }
 
@@ -44,6 +46,8 @@ export function confirmReads(s: MemberState, lead: LeaderState): void {
   const confirmed = jointReached(voters, votersOutgoing, (id) =>
     id === s.id ? current : lead.progress.get(id)?.readRound,
   );
+  if (confirmed >= current)
+    lead.quickest ??= [...lead.progress].filter(([, { readRound }]) => readRound >= current).map(([id]) => id);
   for (const { request, index } of lead.reads.confirm(confirmed)) answer(s, request, { ok: true, index });
 }
 

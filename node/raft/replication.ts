@@ -237,8 +237,9 @@ export function tickReplication(s: MemberState, lead: LeaderState): void {
   lead.noticeElapsed++;
   if (s.limits.commitNoticeTicks > 0 && lead.noticeElapsed >= s.limits.commitNoticeTicks) noteNotices(s, lead);
   lead.heartbeatElapsed++;
-  if (lead.heartbeatElapsed < s.limits.heartbeatTicks) return;
-  broadcastHeartbeat(s, lead);
+  // A read that was sent to the quickest followers alone may wait for one that has failed since.
+  const isReadLate = lead.quickest !== undefined && lead.reads.current > 0 && lead.heartbeatElapsed > 1;
+  if (isReadLate || lead.heartbeatElapsed >= s.limits.heartbeatTicks) broadcastHeartbeat(s, lead);
 }
 
 /**
@@ -268,15 +269,21 @@ function retryOffer(s: MemberState, lead: LeaderState, id: NodeId, progress: Pro
 
 export function broadcastHeartbeat(s: MemberState, lead: LeaderState): void {
   lead.heartbeatElapsed = 0;
+  lead.quickest = undefined;
+  sendHeartbeats(s, lead, lead.progress.keys());
+  if (lead.transfer) targetAdvanced(s, lead, lead.transfer.target);
+}
+
+export function sendHeartbeats(s: MemberState, lead: LeaderState, members: Iterable<NodeId>): void {
   const round = lead.reads.current;
   const readContext = round > 0 ? { leader: s.id, term: s.term, round } : undefined;
   const pasts = pastsOf(s);
-  for (const [to, progress] of lead.progress) {
-    if (to === s.id) continue;
+  for (const to of members) {
+    const progress = lead.progress.get(to);
+    if (to === s.id || progress === undefined) continue;
     // Only up to the entries that the member is known to hold: the rest of its log may come from another leader.
     const commit = Math.min(s.log.commit, progress.match);
     const more = { ...(readContext && { readContext }), ...pasts, ...owedBy(s, progress) };
     s.send({ type: 'heartbeat', to, commit, ...more });
   }
-  if (lead.transfer) targetAdvanced(s, lead, lead.transfer.target);
 }

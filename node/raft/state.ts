@@ -55,6 +55,8 @@ export interface LeaderState {
   noticeElapsed: number;
   /** Followers must learn of commits up to here at once, because a caller waits until they have applied them. */
   eagerThrough: Index;
+  /** The followers that confirmed reads first since the last heartbeat to all; with the leader, they are a quorum. */
+  quickest: readonly NodeId[] | undefined;
   heartbeatElapsed: number;
   quorumElapsed: number;
   preferred: { id: NodeId; healthyPeriods: number } | undefined;
@@ -306,6 +308,7 @@ export class MemberState {
       replicationDue: true,
       noticeElapsed: 0,
       eagerThrough: 0,
+      quickest: undefined,
       heartbeatElapsed: 0,
       quorumElapsed: 0,
       preferred: undefined,

@@ -63,6 +63,47 @@ test('6.4 confirmations for another leader, another term or an earlier round do 
   );
 });
 
+/** A leader whose first read went to both followers, and was confirmed by `c` first. */
+function afterFirstRead() {
+  const lone = new Lone({ log: [1], limits: { heartbeatTicks: 5 } }).lead();
+  for (const from of ['b', 'c'])
+    lone.hear({ from, type: 'appendReply', term: 2, rejected: false, index: 2, hintIndex: 0, hintTerm: 0 });
+  const askedAfter = (happening: () => void): readonly string[] => {
+    const before = lone.sent.length;
+    happening();
+    lone.member.work();
+    return lone.sent.slice(before).flatMap(({ type, to }) => (type === 'heartbeat' ? [to] : []));
+  };
+  const read = (id: string) => askedAfter(() => lone.raft.readIndex(id));
+  const tick = () => askedAfter(() => lone.raft.tick());
+  const confirm = (from: string, round: number) =>
+    lone.hear({ from, type: 'heartbeatReply', term: 2, readContext: { leader: 'a', term: 2, round } });
+  read('one');
+  confirm('c', 1);
+  confirm('b', 1);
+  return { read, tick, confirm, answered: () => lone.member.reads.map(({ requestId }) => requestId) };
+}
+
+test('reads within one tick ask only the quickest quorum, which each tick finds anew', (t) => {
+  const { read, tick, confirm, answered } = afterFirstRead();
+  t.deepEqual(read('two'), ['c']);
+  t.deepEqual(answered(), ['one']);
+  confirm('c', 2);
+  t.deepEqual(answered(), ['one', 'two']);
+  tick();
+  t.deepEqual(read('three'), ['b', 'c']);
+  confirm('b', 3);
+  t.deepEqual(read('four'), ['b']);
+});
+
+test('a read that the quickest follower leaves unanswered for a whole tick goes to all', (t) => {
+  const { read, tick, confirm, answered } = afterFirstRead();
+  read('two');
+  t.deepEqual([tick(), tick()], [[], ['b', 'c']]);
+  confirm('b', 2);
+  t.deepEqual(answered(), ['one', 'two']);
+});
+
 test('6.4 a learner confirms nothing', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
