@@ -172,7 +172,10 @@ export interface ModelStore extends EntityStore {
     bucket: Bucket,
   ): readonly { readonly key: string; readonly value: RecordTypes[Bucket] }[];
 
-  /** Keeps everything that `work` writes, or nothing if it throws. Not nested. */
+  /**
+   * Keeps everything that `work` writes, or nothing if it throws. A store that gathers transactions may then lose the earlier
+   * ones since its last commit too, and its position falls back with them. Not nested.
+   */
   transaction<Result>(work: () => Result): Result;
 }
 

@@ -43,11 +43,6 @@ export interface OpenOptions {
   readonly journalMode?: 'WAL' | 'DELETE';
   /** Pages kept in memory; SQLite's own default (16 MiB) where it is not given. */
   readonly cacheKibibytes?: number;
-  /**
-   * Keeps the pages that the end of a savepoint may restore in memory. SQLite otherwise writes them to a temporary file when
-   * there are more than 64 KiB, which takes as long as the changes themselves.
-   */
-  readonly savepointsInMemory?: boolean;
   /** See {@link layOutLog}. */
   readonly layOutLog?: boolean;
 }
@@ -72,7 +67,6 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
       setJournalMode(database, path, options.journalMode ?? 'WAL');
       database.pragma(`synchronous = ${options.synchronous}`);
       if (options.cacheKibibytes !== undefined) database.pragma(`cache_size = -${options.cacheKibibytes}`);
-      if (options.savepointsInMemory === true) database.pragma('temp_store = MEMORY');
       database.pragma(`wal_autocheckpoint = ${checkpointPages}`);
       database.pragma(`journal_size_limit = ${walBytesMax}`);
       database.transaction(() => bringUpToDate(database, path, schema)).immediate();

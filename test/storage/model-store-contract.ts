@@ -276,6 +276,8 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
       store.putRecord('member', 'n1', member('n1'));
       store.putMeta(metaAt(3));
     });
+    // Commits, in a store that gathers transactions.
+    setting.reopen?.();
     const before = modelHash(store);
     t.throws(
       () =>

@@ -3,6 +3,7 @@ import test from 'ava';
 import Database from 'better-sqlite3';
 import { modelHash } from '../../node/model/hash.js';
 import { SqliteModelStore } from '../../node/storage/model/model-store.js';
+import { tableIdsMax } from '../../node/storage/model/request-index.js';
 import { MemoryModelStore } from '../support/memory-model-store.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { change, entity, metaAt, modelStoreContract } from './model-store-contract.js';
@@ -39,6 +40,7 @@ test('both implementations hash alike', (t) => {
 test('one request id does not stand for two rows of the journal', (t) => {
   const store = onFiles().store();
   store.transaction(() => store.appendJournal(change(2, entity('service', 's1'))));
+  store.commit();
   const again = { ...change(3, entity('service', 's1')), requestId: 'request-2' };
   t.throws(() => store.transaction(() => store.appendJournal(again)));
   t.is(store.journalAfter(0, 10).length, 1);
@@ -64,18 +66,38 @@ test('transactions are gathered: others see them after `commit`, and a crash bef
   };
   apply(1);
   apply(2);
-  t.throws(() =>
-    store.transaction(() => {
-      store.insert(entity('service', 's3'), []);
-      throw new Error('half-way');
-    }),
-  );
-  t.is(store.get('service', 's3'), undefined, 'what threw left nothing');
-  t.truthy(store.get('service', 's2'), 'and what was gathered before it is still there');
   t.deepEqual(seenByOthers(), { count: 0, index: 0 });
   store.commit();
   t.deepEqual(seenByOthers(), { count: 2, index: 2 });
+  apply(3);
+  t.throws(() =>
+    store.transaction(() => {
+      store.insert(entity('service', 's4'), []);
+      throw new Error('half-way');
+    }),
+  );
+  t.deepEqual(
+    [store.meta()?.position.index, store.countsByKind(), store.get('service', 's3'), store.get('service', 's4')],
+    [2, { service: 2 }, undefined, undefined],
+    'work that fails takes the model back to its last commit, position and all',
+  );
   store.close();
+});
+
+test('request ids are found in a journal that outgrows a table of the index, until their rows are pruned', (t) => {
+  const store = onFiles().store();
+  const rows = tableIdsMax + 10;
+  store.transaction(() => {
+    for (let index = 1; index <= rows; index += 1)
+      store.appendJournal({ index, requestId: `request-${index}`, type: 'refused', code: 'not-found', message: '' });
+  });
+  const found = () =>
+    [1, 2, tableIdsMax, tableIdsMax + 1, rows, rows + 1].map((index) => store.outcomeOf(`request-${index}`)?.index);
+  t.deepEqual(found(), [1, 2, tableIdsMax, tableIdsMax + 1, rows, undefined]);
+  store.transaction(() => store.pruneJournal(tableIdsMax - 1));
+  t.deepEqual(found(), [undefined, undefined, tableIdsMax, tableIdsMax + 1, rows, undefined]);
+  store.transaction(() => store.pruneJournal(tableIdsMax));
+  t.deepEqual(found(), [undefined, undefined, undefined, tableIdsMax + 1, rows, undefined]);
 });
 
 test('makeDurable says where the model stood when it was called', async (t) => {

@@ -28,7 +28,7 @@ import type { SelfDurableModelStore } from '../types.js';
 import { RequestIndex } from './request-index.js';
 
 /** Cache for the pages of some 100,000 entities. */
-const modelOptions = { synchronous: 'NORMAL', cacheKibibytes: 64 << 10, savepointsInMemory: true } as const;
+const modelOptions = { synchronous: 'NORMAL', cacheKibibytes: 64 << 10 } as const;
 
 /** Rows gathered in one transaction of SQLite, unless `commit` ends it earlier. */
 const gatheredRowsMax = 2_000;
@@ -61,8 +61,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
   readonly #path: string;
   #database: Connection;
   #statements: ReturnType<typeof prepare>;
-  #savepoint: (work: () => unknown) => unknown;
   #meta: ModelMeta | undefined;
+  /** Every batch changes the meta, and only the last one before a commit is written. */
+  #isMetaUnwritten = false;
   #counts: Map<string, number>;
   #requests = new RequestIndex([]);
   /** Kinds whose entities have ever had references. For others, the table of references need not be searched. */
@@ -81,7 +82,6 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#path = path;
     this.#database = openDatabase(path, modelSchema, modelOptions);
     this.#statements = prepare(this.#database);
-    this.#savepoint = savepointOf(this.#database);
     this.#counts = new Map();
     this.#referring = new Set();
     this.#reload();
@@ -94,8 +94,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
   }
 
   putMeta(meta: ModelMeta): void {
-    this.#statements.putMeta.run(JSON.stringify(meta));
     this.#meta = meta;
+    this.#isMetaUnwritten = true;
   }
 
   // -------------------------------------------------------------------------------------------------------- entities
@@ -164,8 +164,10 @@ export class SqliteModelStore implements SelfDurableModelStore {
   // --------------------------------------------------------------------------------------------------------- journal
 
   appendJournal(row: JournalRow): void {
+    if (this.outcomeOf(row.requestId) !== undefined)
+      throw new Error(`the journal holds the request ${row.requestId} already`);
     this.#gathered += 1;
-    this.#requests.append(row.requestId, row.index);
+    this.#requests.add(row.requestId, row.index);
     if (row.type === 'refused') {
       const refusal = JSON.stringify({ code: row.code, message: row.message });
       this.#statements.appendJournal.run(row.index, row.requestId, row.type, null, null, null, null, refusal);
@@ -184,8 +186,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
   }
 
   outcomeOf(requestId: string): JournalRow | undefined {
-    const index = this.#requests.indexOf(requestId);
-    return index === undefined ? undefined : this.journalAfter(index - 1, 1)[0];
+    return this.#requests.find(requestId, (index) =>
+      this.journalAfter(index - 1, 1).find((row) => row.requestId === requestId),
+    );
   }
 
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ChangeRow[] {
@@ -212,7 +215,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
 
   pruneJournal(throughIndex: number): void {
     this.#statements.pruneJournal.run(throughIndex);
-    this.#requests.prune(throughIndex);
+    this.#requests.forgetThrough(throughIndex);
   }
 
   // --------------------------------------------------------------------------------------------------------- records
@@ -248,27 +251,21 @@ export class SqliteModelStore implements SelfDurableModelStore {
   // ----------------------------------------------------------------------------------------------------- transactions
 
   /**
-   * A savepoint inside a transaction of SQLite that gathers many batches, so that pages changed by several batches are
-   * written once. A crash loses gathered changes that are not committed, and the log brings them again.
+   * One transaction of SQLite gathers many batches, so that pages changed by several of them are written once. A crash loses
+   * the gathered changes, and the log brings them again. Work that fails loses them too: that is rare, and a savepoint for
+   * each batch would copy every page that the batch touches.
    */
   transaction<Result>(work: () => Result): Result {
     if (this.#working) throw new Error('transactions of the model are not nested');
     this.#working = true;
-    const meta = this.#meta;
-    const counts = new Map(this.#counts);
     try {
       if (!this.#database.inTransaction) this.#statements.begin.run();
-      // The savepoint returns the result of `work` unchanged.
-      const result = this.#savepoint(work) as Result;
-      this.#requests.commit();
-      return result;
+      return work();
     } catch (error) {
-      this.#meta = meta;
-      this.#counts = counts;
-      this.#requests.rollBack();
-      // When the disk fails, SQLite may roll back the whole transaction, with all gathered changes.
-      if (!this.#database.inTransaction) this.#reload();
-      throw this.#failure(error);
+      this.#rollBack();
+      const failure = this.#failure(error);
+      this.#reload();
+      throw failure;
     } finally {
       this.#lastEntity = undefined;
       this.#working = false;
@@ -284,10 +281,12 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#gathered = 0;
     if (!this.#database.inTransaction) return;
     try {
+      if (this.#isMetaUnwritten) this.#statements.putMeta.run(JSON.stringify(this.#meta));
+      this.#isMetaUnwritten = false;
       this.#statements.commit.run();
     } catch (error) {
       // Without a log, the changes would not be repeated in order, and their callers were told of the failure.
-      if (this.#syncCommits && this.#database.inTransaction) this.#database.exec('ROLLBACK');
+      if (this.#syncCommits) this.#rollBack();
       if (!this.#database.inTransaction) this.#reload();
       throw this.#failure(error);
     }
@@ -324,13 +323,11 @@ export class SqliteModelStore implements SelfDurableModelStore {
   /** Replaces the file: `exchange` runs while the database is closed. */
   exchange(exchange: () => void): void {
     // Gathered changes belong to the old model.
-    if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
-    this.#gathered = 0;
+    this.#rollBack();
     this.#database.close();
     exchange();
     this.#database = openDatabase(this.#path, modelSchema, modelOptions);
     this.#statements = prepare(this.#database);
-    this.#savepoint = savepointOf(this.#database);
     this.#applySettings();
     this.#reload();
   }
@@ -350,7 +347,13 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#database.pragma(`synchronous = ${this.#syncCommits ? 'FULL' : modelOptions.synchronous}`);
   }
 
+  #rollBack(): void {
+    if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
+    this.#gathered = 0;
+  }
+
   #reload(): void {
+    this.#isMetaUnwritten = false;
     translate(this.#path, () => {
       // The manifest of an installed snapshot describes the file, and not the changing model.
       this.#database.exec('DROP TABLE IF EXISTS manifest');
@@ -439,11 +442,6 @@ async function syncInBackground(path: string): Promise<void> {
   } finally {
     await file.close();
   }
-}
-
-/** Inside a transaction, the library's transactions are savepoints. */
-function savepointOf(database: Connection): (work: () => unknown) => unknown {
-  return database.transaction((work: () => unknown) => work());
 }
 
 function toJournalRow(row: JournalColumns): JournalRow {

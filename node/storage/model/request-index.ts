@@ -1,49 +1,74 @@
 /**
- * Maps request ids to indexes of the journal. It is kept in memory: request ids come in random order, so an index on disk
- * would cost as much as the rest of a write. The journal's limit on rows bounds it.
+ * Finds the row of the journal that may hold a request id. Request ids come in random order, so an index on disk would cost
+ * as much as the rest of a write, and a Map of 100,000 strings keeps the garbage collector busy. This hash table holds only
+ * numbers. It names candidates, and the caller reads their rows, so a single row that is pruned need not be removed.
  */
+import { randomInt } from 'node:crypto';
 import type { Index } from '../../raft/types.js';
 
+/** Ids in one table. A journal usually has fewer rows (`journalIndexesMax`), so a search looks into two tables at most. */
+export const tableIdsMax = 2 ** 17;
+/** A table stays half empty, so that a search ends soon. */
+const slots = 2 * tableIdsMax;
+
+/** Open addressing. A slot is two numbers: the hash of an id, or 0 if the slot is free, and the index of its row. */
+class Table {
+  readonly #numbers = new Float64Array(2 * slots);
+  size = 0;
+  indexMax = Number.NEGATIVE_INFINITY;
+
+  find<Row>(hash: number, read: (index: Index) => Row | undefined): Row | undefined {
+    for (let slot = hash % slots; this.#numbers[2 * slot] !== 0; slot = (slot + 1) % slots) {
+      const row = this.#numbers[2 * slot] === hash ? read(this.#numbers[2 * slot + 1] ?? 0) : undefined;
+      if (row !== undefined) return row;
+    }
+    return undefined;
+  }
+
+  add(hash: number, index: Index): void {
+    let slot = hash % slots;
+    while (this.#numbers[2 * slot] !== 0) slot = (slot + 1) % slots;
+    this.#numbers[2 * slot] = hash;
+    this.#numbers[2 * slot + 1] = index;
+    this.size += 1;
+    this.indexMax = Math.max(this.indexMax, index);
+  }
+}
+
 export class RequestIndex {
-  /** In the order of the journal: a Map keeps the order of insertion. */
-  #indexes: Map<string, Index>;
-  #appended: string[] = [];
-  #pruned: (readonly [string, Index])[] = [];
+  /** Differs between processes, so that no client can choose ids that collide. */
+  readonly #seed = randomInt(2 ** 31);
+  /** The newest first. */
+  #tables: Table[] = [];
 
   constructor(rows: Iterable<readonly [requestId: string, index: Index]>) {
-    this.#indexes = new Map(rows);
+    for (const [requestId, index] of rows) this.add(requestId, index);
   }
 
-  get size(): number {
-    return this.#indexes.size;
-  }
-
-  indexOf(requestId: string): Index | undefined {
-    return this.#indexes.get(requestId);
-  }
-
-  append(requestId: string, index: Index): void {
-    if (this.#indexes.has(requestId)) throw new Error(`the journal holds the request ${requestId} already`);
-    this.#indexes.set(requestId, index);
-    this.#appended.push(requestId);
-  }
-
-  prune(throughIndex: Index): void {
-    for (const row of this.#indexes) {
-      if (row[1] > throughIndex) return;
-      this.#indexes.delete(row[0]);
-      this.#pruned.push(row);
+  /** The first row that `read` returns for a candidate. */
+  find<Row>(requestId: string, read: (index: Index) => Row | undefined): Row | undefined {
+    const hash = this.#hashOf(requestId);
+    for (const table of this.#tables) {
+      const row = table.find(hash, read);
+      if (row !== undefined) return row;
     }
+    return undefined;
   }
 
-  commit(): void {
-    this.#appended = [];
-    this.#pruned = [];
+  add(requestId: string, index: Index): void {
+    if ((this.#tables[0]?.size ?? tableIdsMax) >= tableIdsMax) this.#tables.unshift(new Table());
+    this.#tables[0]?.add(this.#hashOf(requestId), index);
   }
 
-  rollBack(): void {
-    for (const requestId of this.#appended) this.#indexes.delete(requestId);
-    if (this.#pruned.length > 0) this.#indexes = new Map([...this.#pruned, ...this.#indexes]);
-    this.commit();
+  /** Frees the tables of rows that were pruned. */
+  forgetThrough(index: Index): void {
+    this.#tables = this.#tables.filter(({ indexMax }) => indexMax > index);
+  }
+
+  /** FNV-1a, from 1 to 2^30. */
+  #hashOf(requestId: string): number {
+    let hash = this.#seed;
+    for (let at = 0; at < requestId.length; at += 1) hash = Math.imul(hash ^ requestId.charCodeAt(at), 0x01000193);
+    return ((hash ^ (hash >>> 15)) & 0x3fffffff) + 1;
   }
 }
