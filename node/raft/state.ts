@@ -90,7 +90,8 @@ export const defaultLimits: RaftLimits = {
   uncommittedBytesMax: 32 * 1024 * 1024,
   proposalBytesMax: 512 * 1024,
   committedBytesMax: 1024 * 1024,
-  tailBytesMax: 8 * 1024 * 1024,
+  // A longer tail outlives young collections, and the garbage collector then costs more than reading from the store.
+  tailBytesMax: 128 * 1024,
   pendingReadsMax: 16_384,
   forwardedProposalsMax: 4096,
 };

@@ -504,7 +504,7 @@ export interface RaftLimits {
   readonly proposalBytesMax: number;
   /** Data in `committedEntries` of one Ready. */
   readonly committedBytesMax: number;
-  /** Durable entries kept in memory for slow followers and for applying. */
+  /** Applied entries kept in memory for followers that lag a little. */
   readonly tailBytesMax: number;
   /** Reads that may wait for an answer. */
   readonly pendingReadsMax: number;

@@ -106,8 +106,6 @@ export interface StorageOptions {
   readonly softwareVersion: string;
   /** Time of day in milliseconds since 1970, for manifests. */
   readonly now: () => number;
-  /** Bytes of the newest log entries that are kept in memory. */
-  readonly cacheBytesMax?: number;
 }
 
 /** Rows deleted in one slice of a compaction: about a millisecond. */

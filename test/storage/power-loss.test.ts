@@ -79,7 +79,7 @@ test('raft.db: what persist returned from is there, and nothing of what was bein
   let lost = 0;
   let kept = 0;
   for (const files of losses(before, after)) {
-    const found = new SqliteRaftStore(layOut(files), { cacheBytesMax: 0 });
+    const found = new SqliteRaftStore(layOut(files));
     const entries = found.entries(1, 1_000, bytesMax) ?? [];
     if (found.hardState().term === 1) {
       lost += 1;
@@ -114,7 +114,7 @@ test('raft.db: a power loss while the log is folded into the database loses noth
     for (let at = 0; at < database.length; at += 4096) {
       if (random.chance(0.5)) after.database.copy(database, at, at, at + 4096);
     }
-    const found = new SqliteRaftStore(layOut({ database, log: before.log }), { cacheBytesMax: 0 });
+    const found = new SqliteRaftStore(layOut({ database, log: before.log }));
     t.is(found.lastIndex(), 400);
     t.deepEqual(found.damagedEntries(), []);
     t.is(found.hardState().term, 2);

@@ -11,14 +11,14 @@ import { bytesMax, entriesFrom, type RaftStoreSetting, raftStoreContract } from 
 const timeline = { id: 't', epoch: 1 };
 const target = (index: number): CompactionPoint => ({ index, term: 0, timeline });
 
-function onFiles(cacheBytesMax?: number): RaftStoreSetting {
+function onFiles(): RaftStoreSetting {
   const path = join(temporaryDirectory('raft-store'), 'raft.db');
-  let store = new SqliteRaftStore(path, { cacheBytesMax });
+  let store = new SqliteRaftStore(path);
   return {
     store: () => store,
     reopen: () => {
       // A second connection sees what a process would find that starts now; the first is left as it is and never used again.
-      store = new SqliteRaftStore(path, { cacheBytesMax });
+      store = new SqliteRaftStore(path);
       return store;
     },
     compact: (through) => {
@@ -38,16 +38,6 @@ function onFiles(cacheBytesMax?: number): RaftStoreSetting {
 }
 
 raftStoreContract(test, 'SQLite', () => onFiles());
-raftStoreContract(test, 'SQLite without a cache', () => onFiles(0));
-
-test('the newest entries are read from memory: the database may be gone', (t) => {
-  const path = join(temporaryDirectory('cache'), 'raft.db');
-  const store = new SqliteRaftStore(path, { cacheBytesMax: 1_000 });
-  store.persist({ entries: entriesFrom(1, 100, 1), hardState: { term: 1, vote: '', commit: 0 } });
-  store.close();
-  t.is(store.entries(95, 101, bytesMax)?.length, 6);
-  t.throws(() => store.entries(1, 101, bytesMax), undefined, 'the older ones are not kept: the cache has a bound');
-});
 
 for (const column of ['term', 'type', 'crc', 'idx'] as const) {
   test(`an entry whose ${column} was changed on disk is damaged`, (t) => {
@@ -56,7 +46,7 @@ for (const column of ['term', 'type', 'crc', 'idx'] as const) {
     const database = new Database(path);
     database.prepare(`UPDATE entries SET ${column} = ${column} + 10 WHERE idx = 3`).run();
     database.close();
-    t.throws(() => new SqliteRaftStore(path, { cacheBytesMax: 0 }).entries(1, 4, bytesMax), { code: 'damaged' });
+    t.throws(() => new SqliteRaftStore(path).entries(1, 4, bytesMax), { code: 'damaged' });
   });
 }
 

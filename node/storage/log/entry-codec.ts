@@ -21,18 +21,6 @@ export function checksumOf(index: Index, term: number, type: number, data: Uint8
   return crc32(data, crc32(header));
 }
 
-/** The size of an entry for limits in bytes. */
-export function dataBytesOf(entry: Entry): number {
-  switch (entry.type) {
-    case 'normal':
-      return entry.data.length;
-    case 'configuration':
-      return encode(entry.change, { ignoreUndefined: true }).length;
-    case 'empty':
-      return 0;
-  }
-}
-
 export function toRow(entry: Entry): EntryRow {
   const type = typeCodes[entry.type];
   const data = dataOf(entry);

@@ -11,8 +11,7 @@ import { sizeOf } from '../directory/files.js';
 import { isCopyOf, originOf } from '../directory/origin.js';
 import { raftSchema } from '../schema.js';
 import type { CompactionPoint, Identity, PersistBatch, RaftStore, RemovedMark } from '../types.js';
-import { EntryCache } from './entry-cache.js';
-import { damagedEntry, dataBytesOf, type EntryRow, fromRow, toRow } from './entry-codec.js';
+import { damagedEntry, type EntryRow, fromRow, toRow } from './entry-codec.js';
 import {
   blankCompactionPoint,
   blankHardState,
@@ -26,15 +25,12 @@ import {
 import { StateRows, type StateValue } from './state-rows.js';
 
 export interface RaftStoreOptions {
-  /** Bytes of the newest entries that are kept in memory. */
-  readonly cacheBytesMax?: number;
   /** Give the write-ahead log its full size at once: see `layOutLog` in database.ts. */
   readonly layOutLog?: boolean;
   /** The time of day in milliseconds since 1970; without it, incarnations are counted up by one. */
   readonly now?: () => number;
 }
 
-export const cacheBytesMaxDefault = 4 << 20;
 const damagedListMax = 100;
 
 export type PendingInstall = StateValue<'install'>;
@@ -57,7 +53,6 @@ export interface StandaloneCommit {
 export class SqliteRaftStore implements RaftStore {
   readonly #path: string;
   readonly #database: Connection;
-  readonly #cache: EntryCache;
   readonly #state: StateRows;
   readonly #statements;
   readonly #inTransaction;
@@ -77,7 +72,6 @@ export class SqliteRaftStore implements RaftStore {
   constructor(path: string, options: RaftStoreOptions = {}) {
     this.#path = path;
     this.#database = openDatabase(path, raftSchema, { synchronous: 'FULL', layOutLog: options.layOutLog });
-    this.#cache = new EntryCache(options.cacheBytesMax ?? cacheBytesMaxDefault);
     this.#state = new StateRows(this.#database);
     this.#statements = prepare(this.#database);
     this.#inTransaction = this.#database.transaction((work: () => void) => work()).immediate;
@@ -111,16 +105,25 @@ export class SqliteRaftStore implements RaftStore {
   term(index: Index): Term | undefined {
     if (index === this.#point.index) return this.#point.term;
     if (index < this.#point.index || index > this.#lastIndex) return undefined;
-    return (this.#cache.get(index) ?? this.#read(index)).term;
+    return this.#read(index).term;
   }
 
   entries(low: Index, high: Index, bytesMax: number): readonly Entry[] | undefined {
     if (low <= this.#point.index) return undefined;
     const end = Math.min(high, this.#lastIndex + 1);
-    const cached = this.#cache.firstIndex;
-    return cached !== undefined && low >= cached
-      ? this.#fromCache(low, end, bytesMax)
-      : this.#fromDisk(low, end, bytesMax);
+    return translate(this.#path, () => {
+      const found: Entry[] = [];
+      let bytes = 0;
+      for (const row of this.#statements.between.iterate(low, end)) {
+        bytes += row[3].length;
+        if (found.length > 0 && bytes > bytesMax) return found;
+        const expected = low + found.length;
+        if (row[0] !== expected) throw damagedEntry(expected, 'it is not there');
+        found.push(fromRow(row));
+      }
+      if (found.length < end - low) throw damagedEntry(low + found.length, 'it is not there');
+      return found;
+    });
   }
 
   compactionPoint(): CompactionPoint {
@@ -238,7 +241,6 @@ export class SqliteRaftStore implements RaftStore {
     this.#commitUnwritten = false;
     this.#pastsUnwritten = false;
     this.#lastIndex = lastIndex;
-    this.#cache.append(entries);
   }
 
   dropDamagedFrom(index: Index): void {
@@ -254,7 +256,6 @@ export class SqliteRaftStore implements RaftStore {
     });
     this.#commitUnwritten = false;
     this.#lastIndex = index - 1;
-    this.#cache.truncateFrom(index);
   }
 
   markDamaged(sentence: string): void {
@@ -302,8 +303,6 @@ export class SqliteRaftStore implements RaftStore {
     this.#hardState = hardState;
     this.#commitUnwritten = false;
     this.#lastIndex = entries.at(-1)?.index ?? point.index;
-    this.#cache.clear();
-    this.#cache.append(entries);
   }
 
   /**
@@ -329,7 +328,6 @@ export class SqliteRaftStore implements RaftStore {
     this.#hardState = blankHardState;
     this.#commitUnwritten = false;
     this.#lastIndex = 0;
-    this.#cache.clear();
   }
 
   /** Commits an exchange of the model alone: the log stays, and the model must follow. */
@@ -420,34 +418,6 @@ export class SqliteRaftStore implements RaftStore {
     const row = translate(this.#path, () => this.#statements.one.get(index));
     if (row === undefined) throw damagedEntry(index, 'it is not there');
     return fromRow(row);
-  }
-
-  #fromCache(low: Index, end: Index, bytesMax: number): readonly Entry[] {
-    const found: Entry[] = [];
-    let bytes = 0;
-    for (let index = low; index < end; index++) {
-      const entry = this.#cache.get(index) ?? this.#read(index);
-      bytes += dataBytesOf(entry);
-      if (found.length > 0 && bytes > bytesMax) break;
-      found.push(entry);
-    }
-    return found;
-  }
-
-  #fromDisk(low: Index, end: Index, bytesMax: number): readonly Entry[] {
-    return translate(this.#path, () => {
-      const found: Entry[] = [];
-      let bytes = 0;
-      for (const row of this.#statements.between.iterate(low, end)) {
-        bytes += row[3].length;
-        if (found.length > 0 && bytes > bytesMax) return found;
-        const expected = low + found.length;
-        if (row[0] !== expected) throw damagedEntry(expected, 'it is not there');
-        found.push(fromRow(row));
-      }
-      if (found.length < end - low) throw damagedEntry(low + found.length, 'it is not there');
-      return found;
-    });
   }
 }
 
