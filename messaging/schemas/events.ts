@@ -62,6 +62,8 @@ export const clusterEventSchema = z.object({
   position: positionSchema.optional(),
   term: z.int().optional(),
   leaderId: z.string().nullable().optional(),
+  /** `leadership.lost`: index of the last change whose event this leader published. */
+  publishedIndex: z.int().optional(),
   /** `writes.resumed`: the leader before this one, if it is known. */
   previousLeaderId: z.string().optional(),
   /** `writes.resumed`: how long no leader could commit, in milliseconds. */

@@ -20,7 +20,8 @@ function member() {
     },
     every: () => () => undefined,
   };
-  const news = new LeadershipNews({ nodeId: 'n1', clock, events: { cluster: (type: string) => void told.push(type) } });
+  const events = { cluster: (type: string) => void told.push(type), publishedIndex: 0 };
+  const news = new LeadershipNews({ nodeId: 'n1', clock, events });
   return {
     becomes: (role: Role, term: number, leader?: string) => news.changed({ role, term, leader }),
     pass: (durationMs: number) => {

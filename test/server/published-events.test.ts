@@ -47,7 +47,28 @@ test('a follower reads one event in each interval, and so knows how far events w
   for (const call of intervals) call();
   await publish(4, 5);
   t.is(follower.publishedIndex, 4);
+  leader.cluster('leadership.lost', { publishedIndex: leader.publishedIndex });
+  await publish();
+  t.is(follower.publishedIndex, 5, 'a leader that steps down names its last event');
   stop();
+});
+
+test('a leader that steps down names the last change that it published', async (t) => {
+  const cluster = await startCluster({ controllers: 3 });
+  t.teardown(() => cluster.end());
+  const lost: (number | undefined)[] = [];
+  const heard: number[] = [];
+  cluster.api.watchEvents((event) => {
+    if (event.namespace === 'entityChange') heard.push(event.position.index);
+    if (event.namespace === 'cluster' && event.eventType === 'leadership.lost') lost.push(event.publishedIndex);
+  });
+  const create = (name: string) =>
+    cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs: 30_000 });
+  await Promise.all(['a', 'b', 'c'].map(create));
+  await cluster.transfer();
+  const { position } = await create('last');
+  await eventually(() => heard.includes(position.index), { what: 'the last event' });
+  t.is(lost[0], heard[2]);
 });
 
 test('an event that is lost with the connection of the leader is published again', async (t) => {

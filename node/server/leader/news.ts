@@ -17,7 +17,7 @@ const handoverMaxMs = 2_000;
 export interface LeadershipNewsOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  readonly events: Pick<EventPublisher, 'cluster'>;
+  readonly events: Pick<EventPublisher, 'cluster' | 'publishedIndex'>;
 }
 
 export class LeadershipNews {
@@ -85,7 +85,12 @@ export class LeadershipNews {
   #lost(ledTerm: number, term: number, leader: string | undefined): void {
     const { events, nodeId, clock } = this.#options;
     this.#ledUntilMs = clock.monotonicMs();
-    events.cluster('leadership.lost', { term, leaderId: leader ?? null, message: `${nodeId} no longer leads` });
+    events.cluster('leadership.lost', {
+      term,
+      leaderId: leader ?? null,
+      publishedIndex: events.publishedIndex,
+      message: `${nodeId} no longer leads`,
+    });
     // A leader that steps down in its own term has lost its quorum. A higher term means that the others have one.
     if (term !== ledTerm || leader !== undefined) return;
     this.#toldOfLoss = true;

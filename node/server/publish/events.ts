@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
 import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
-import { type Position, positionSchema, type Timeline } from '../../../messaging/position.js';
+import { type Position, positionSchema, type Timeline, timelineSchema } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import {
   type ClusterEvent,
@@ -48,6 +48,7 @@ export interface EventPublisherOptions {
 
 /** The fields of a heard event that are needed here; parsing the rest would cost time. */
 const heardSchema = z.object({ event_src_id: z.string(), position: positionSchema });
+const lostSchema = z.object({ event_src_id: z.string(), timeline: timelineSchema, publishedIndex: z.int() });
 /** How old the index of published events may be that a follower knows, while there are events. */
 const hearEveryMs = 50;
 
@@ -70,7 +71,8 @@ export class EventPublisher {
   /**
    * Follows the events of the present leader, so that the next leader repeats few. The index in the leader's status is up to a
    * second old, and every router would get that second's events twice. One event in each interval is enough for that, and
-   * reading all of them would cost as much as storing them. Returns a function that stops listening.
+   * reading all of them would cost as much as storing them. A leader that steps down names its last event, so a planned
+   * transfer repeats none. Returns a function that stops listening.
    */
   listen(isSameHistory: (position: Position) => boolean): () => void {
     const { connection, subjects, nodeId, clock } = this.#options;
@@ -85,6 +87,14 @@ export class EventPublisher {
         },
       });
     let subscription = hearNext();
+    const losses = connection.subscribe(subjects.event('cluster.leadership.lost'), {
+      callback: (error, message) => {
+        const lost = error === null ? lostSchema.safeParse(parseJson(message)).data : undefined;
+        if (lost === undefined || lost.event_src_id === nodeId) return;
+        if (isSameHistory({ timeline: lost.timeline, indexType: 'raft', index: lost.publishedIndex }))
+          this.heardPublished(lost.publishedIndex);
+      },
+    });
     const stop = clock.every(hearEveryMs, () => {
       if (connection.isClosed() || connection.isDraining()) return;
       if (subscription.isClosed()) subscription = hearNext();
@@ -93,6 +103,7 @@ export class EventPublisher {
     return () => {
       stop();
       subscription.unsubscribe();
+      losses.unsubscribe();
     };
   }
 
