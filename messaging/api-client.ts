@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
+import { type Attempt, Batches } from './api-batches.js';
 import { asRequestError, NatsEvents } from './connection.js';
 import { isErrorCode, isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
@@ -133,6 +134,7 @@ export function createApiClient(
   let moves = 0;
   let watched = false;
   let lastTerm: number | undefined;
+  const batches = new Batches(attemptOnce);
 
   /**
    * Repeats waiting requests at once when their answers are lost: after a reconnect, and after a change of leader. A new leader
@@ -147,6 +149,7 @@ export function createApiClient(
         const term = event?.success === true && 'term' in event.data ? event.data.term : undefined;
         if (term === undefined || term === lastTerm) return;
         lastTerm = term;
+        batches.leaderChanged();
         const sentBefore = [...waitingForLeader];
         setTimeout(() => abandon(sentBefore, 'leadership-lost'), newLeaderAnswersMs).unref();
         retryNow();
@@ -205,7 +208,7 @@ export function createApiClient(
         const attemptMs = takesLong(verb)
           ? longTimeoutMs
           : Math.min(given.attemptMs ?? attemptTimeoutOf(verb, timeouts), deadline - performance.now());
-        return await attemptOnce(verb, subject, body, attemptMs);
+        return (await batches.send({ verb, subject, body, timeoutMs: attemptMs })) as ApiResult<V>;
       } catch (error) {
         const wait = Math.max(
           Math.min(retryWaitMaxMs, retryWaitMinMs * 2 ** attempt) * (0.5 + Math.random() / 2),
@@ -234,12 +237,7 @@ export function createApiClient(
     return new QuorateError('no-leader', `no leader answered; controllers heard: ${names}`, { cause: error });
   }
 
-  async function attemptOnce<V extends ApiVerb>(
-    verb: V,
-    subject: string,
-    body: string,
-    timeoutMs: number,
-  ): Promise<ApiResult<V>> {
+  async function attemptOnce({ verb, subject, body, timeoutMs }: Attempt): Promise<unknown> {
     let message: ForeignMessage;
     try {
       const answer = connection.request(subject, body, { timeout: Math.max(1, timeoutMs) });
@@ -253,7 +251,7 @@ export function createApiClient(
     // parsing it again would cost more than all else that a client does. Only a status needs it: older controllers leave out fields
     // for which the schema has defaults.
     const status = verb === 'status.get' ? nodeStatusSchema.safeParse(response.result, readOnce).data : undefined;
-    return (status ?? response.result) as ApiResult<V>;
+    return status ?? response.result;
   }
 
   function unlessItIsLost(answer: Promise<ForeignMessage>): Promise<ForeignMessage> {

@@ -3,7 +3,7 @@
  * docs/protocol.md are made from it.
  */
 import * as z from 'zod';
-import { wireErrorSchema } from '../errors.js';
+import { type WireError, wireErrorSchema } from '../errors.js';
 import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { logLevels } from '../log-line.js';
 import { positionSchema } from '../position.js';
@@ -42,6 +42,8 @@ interface Verb {
    * The work may take long. The client waits for the answer instead of repeating the request, which would start the work again.
    */
   readonly takesLong?: true;
+  /** Several requests may travel in one message: see `apiBatchSchema`. */
+  readonly batched?: true;
   readonly params: z.ZodType;
   readonly result: z.ZodType;
 }
@@ -121,6 +123,7 @@ export const apiVerbs = {
     summary: 'Creates an entity.',
     to: 'leader',
     changes: true,
+    batched: true,
     params: entityDraftSchema,
     result: written,
   },
@@ -129,6 +132,7 @@ export const apiVerbs = {
       'Creates an entity with the id, version and times that it had elsewhere. If the same one exists already, nothing happens. Refused with `gate-closed` until all members understand it.',
     to: 'leader',
     changes: true,
+    batched: true,
     since: 2,
     params: z.object({ entity: entitySchema }),
     result: written.extend({
@@ -140,6 +144,7 @@ export const apiVerbs = {
     summary: 'Changes an entity; with `version`, only if it still has that version.',
     to: 'leader',
     changes: true,
+    batched: true,
     params: z.object({
       kind: entityKindSchema,
       id: entityIdSchema,
@@ -152,6 +157,7 @@ export const apiVerbs = {
     summary: 'Deletes an entity; with `version`, only if it still has that version.',
     to: 'leader',
     changes: true,
+    batched: true,
     params: z.object({ kind: entityKindSchema, id: entityIdSchema, version: z.int().min(1).optional() }),
     result: written,
   },
@@ -450,6 +456,11 @@ export function takesLong(verb: ApiVerb): boolean {
   return given.takesLong === true;
 }
 
+export function isBatched(verb: ApiVerb): boolean {
+  const given: Verb = apiVerbs[verb];
+  return given.batched === true;
+}
+
 export type ApiVerb = keyof typeof apiVerbs;
 export type ApiParams<V extends ApiVerb> = z.input<(typeof apiVerbs)[V]['params']>;
 export type ApiParsedParams<V extends ApiVerb> = z.output<(typeof apiVerbs)[V]['params']>;
@@ -469,3 +480,21 @@ export const apiResponseSchema = z.discriminatedUnion('ok', [
   z.object({ v: messageVersionSchema, ok: z.literal(false), node: nodeIdSchema, error: wireErrorSchema }),
 ]);
 export type ApiResponse = z.infer<typeof apiResponseSchema>;
+
+export const batchRequestsMax = 64;
+
+/** Several requests with one verb. Each is carried out or refused by itself, as if it had come alone. */
+export const apiBatchSchema = z.object({
+  v: messageVersionSchema,
+  requests: z.array(z.unknown()).min(1).max(batchRequestsMax),
+});
+
+export type ApiBatchAnswer =
+  | { readonly ok: true; readonly result: unknown }
+  | { readonly ok: false; readonly error: WireError };
+
+/** The `result` of a batch. */
+export interface ApiBatchResult {
+  /** In the order of the requests. The last ones are missing if they do not fit into the message. */
+  readonly answers: readonly ApiBatchAnswer[];
+}

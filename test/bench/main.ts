@@ -7,6 +7,7 @@
  * Both serve each kind of load for a while before the first round. Controllers run for months, so a round should measure neither
  * V8's compiler nor the comparison of models that a new leader begins after 30 s, and then repeats only every ten minutes.
  */
+import { createApiClient } from '../../messaging/api-client.js';
 import { findTool } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';
@@ -21,6 +22,7 @@ const given = readOptions(
     examples: [
       ['', 'three rounds of three seconds, with 1, 64 and 256 requests at a time'],
       ['--in-flight 64 --what write --no-etcd', 'one of them, Quorate alone'],
+      ['--what write --clients 256', 'each write in a message of its own'],
       ['--what write --no-etcd --profile /tmp/profiles', 'where the controllers and this client spend their time'],
     ],
   },
@@ -34,6 +36,12 @@ const given = readOptions(
       describe: 'seconds of uncounted requests before the rounds',
     },
     'in-flight': { type: 'string', default: '1,64,256', describe: 'requests at a time' },
+    clients: {
+      type: 'string',
+      number: 'whole',
+      default: '1',
+      describe: 'API clients that share the requests; only writes of one client share messages',
+    },
     what: { type: 'string', default: 'write,read', describe: 'what to measure' },
     'no-etcd': { type: 'boolean', default: false, describe: 'Quorate alone' },
     profile: { type: 'string', describe: 'a folder for CPU profiles of the controllers, written when they end' },
@@ -88,7 +96,7 @@ async function main(): Promise<void> {
   say(`starting three controllers${etcdBinary === undefined ? '' : ' and three etcd members'}`);
   const cluster = await startCluster({
     controllers: 3,
-    // One client does all of the work.
+    // One sender does all of the work.
     nodeArguments: ['--requests-per-second', '10000000'],
     env: given.profile === undefined ? {} : { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${given.profile}` },
   });
@@ -111,6 +119,11 @@ async function main(): Promise<void> {
 function quorateStore(cluster: TestCluster): Store {
   const pidOf = (id: string): number => cluster.node(id).process?.pid ?? Number.NaN;
   const [kind, timeoutMs] = ['service', 30_000];
+  const clients = Array.from({ length: Number(given.clients) }, () =>
+    createApiClient({ connection: cluster.connection, cluster: cluster.name, from: 'bench' }),
+  );
+  let asked = 0;
+  const next = () => clients[asked++ % clients.length] ?? cluster.api;
   return {
     async servers() {
       const followers = await cluster.followers();
@@ -118,12 +131,8 @@ function quorateStore(cluster: TestCluster): Store {
     },
     ask: {
       write: (key) =>
-        cluster.api.request(
-          'model.create',
-          { kind, id: key, name: key, tags: { value: text }, spec: {} },
-          { timeoutMs },
-        ),
-      read: (key) => cluster.api.request('model.get', { kind, id: key }, { timeoutMs }),
+        next().request('model.create', { kind, id: key, name: key, tags: { value: text }, spec: {} }, { timeoutMs }),
+      read: (key) => next().request('model.get', { kind, id: key }, { timeoutMs }),
     },
   };
 }

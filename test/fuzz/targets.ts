@@ -42,6 +42,9 @@ const strangers = ['stranger', 'edge-9', 'x'.repeat(64)];
 /** The fuzz uses a foreign timeline, so its claims about the model must be dropped. */
 const position = { timeline: { id: 'fuzz', epoch: 1 }, indexType: 'raft', index: 1 };
 
+/** No verb takes these parameters, because a request that is carried out is not hostile. */
+const refusedRequest = { v: 1, requestId: 'fuzz-request', params: [1] };
+
 const someone = (random: Random, { controllers }: World): string => random.pick([...controllers, ...strangers]);
 const someRouter = (random: Random, { routers }: World): string => random.pick([...routers, ...strangers]);
 
@@ -64,8 +67,7 @@ const targets: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, Draw | null>>
       random.pick(['fuzz', ...world.controllers, ...strangers]),
       random.pick(verbs),
     ),
-    // No verb takes these parameters, because a request that is carried out is not hostile.
-    honest: { v: 1, requestId: 'fuzz-request', params: [1] },
+    honest: random.chance(0.2) ? { v: 1, requests: [refusedRequest, refusedRequest] } : refusedRequest,
   }),
   apiTo: null,
   status: (random, world) => ({

@@ -5,7 +5,8 @@ import { QuorateError } from '../../messaging/errors.js';
 import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';
-import { type ApiHandlers, ApiServer } from '../../node/server/api/index.js';
+import type { ApiHandlers } from '../../node/server/api/dispatch.js';
+import { ApiServer } from '../../node/server/api/index.js';
 import { createLog } from '../../node/server/log/index.js';
 import { startNatsServer } from '../support/nats.js';
 

@@ -4,7 +4,8 @@ import { openConnection } from '../../messaging/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';
-import { type ApiHandlers, ApiServer } from '../../node/server/api/index.js';
+import type { ApiHandlers } from '../../node/server/api/dispatch.js';
+import { ApiServer } from '../../node/server/api/index.js';
 import { SenderLimits } from '../../node/server/limits/senders.js';
 import { TurnQueue, type TurnQueueOptions } from '../../node/server/limits/turn-queue.js';
 import { createLog } from '../../node/server/log/index.js';
@@ -169,6 +170,7 @@ async function serverWith(requestsPerSecondMax: number) {
   const log = createLog({ clock: systemClock, write: () => undefined });
   const handlers = {
     'operation.list': () => ({ operations: [] }),
+    'model.delete': () => ({}),
   } as unknown as ApiHandlers;
   const server = new ApiServer({
     ...{ connection, subjects, nodeId: 'n1', log, handlers, requestsPerSecondMax },
@@ -199,6 +201,21 @@ test('who is over the limit is told when to come again, and the others are answe
     t.is(code, 'overloaded');
     t.true(Number(details?.['retryAfterMs']) >= 50);
   }
+  await end();
+});
+
+test('each request of a batch counts against the limit, and one batch may overdraw it', async (t) => {
+  const { server, client, end } = await serverWith(20);
+  const request = { v: 1, requestId: 'request-1', params: { kind: 'service', id: 'web' } };
+  const body = JSON.stringify({ v: 1, requests: Array.from({ length: 15 }, () => request) });
+  const send = async (): Promise<string> => {
+    const message = await client.request(subjects.api('n1', 'flood', 'model.delete'), body, patiently);
+    const answer = apiResponseSchema.parse(message.json());
+    return answer.ok ? 'ok' : answer.error.code;
+  };
+  t.deepEqual([await send(), await send(), await send()], ['ok', 'ok', 'overloaded']);
+  t.is(server.counters.requests, 31);
+  t.is(server.running, 0);
   await end();
 });
 

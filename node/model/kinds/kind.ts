@@ -1,5 +1,6 @@
 /** Defines kinds of entities, and the field types that they share. */
 import * as z from 'zod';
+import { compiled } from '../../../messaging/compiled-schema.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/schema-problem.js';
 import type { EntityReference } from '../store.js';
@@ -42,7 +43,7 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
     plural,
     summary,
     fields,
-    parseSpec: (spec) => accept(kind, schema.safeParse(spec, plainWords)),
+    parseSpec: (spec) => accept(kind, compiled(schema).safeParse(spec, plainWords)),
     parsePatch: (patch) => parsePatch(kind, fields, patch),
     // A stored spec went through `parseSpec` before it was proposed.
     references: references === undefined ? noReferences : (spec) => references(spec as z.output<z.ZodObject<Fields>>),

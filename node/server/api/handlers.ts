@@ -6,13 +6,14 @@ import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messagin
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { AppliedEntry, Replica } from '../../cluster/replica.js';
+import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
 import type { RequestContext } from '../../cluster/requests.js';
-import { propose, readBarrier, refusalOf } from '../../cluster/requests.js';
+import { readBarrier, refusalOf } from '../../cluster/requests.js';
 import {
   type EntityCommand,
   type ModelMeta,
   type ModelStore,
+  type Outcome,
   prepareCreate,
   prepareDelete,
   prepareImport,
@@ -29,10 +30,11 @@ import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { RouterService } from '../routers/index.js';
 import type { Recovery } from '../start/recovery.js';
-import type { ApiHandlers } from './index.js';
+import type { ApiHandlers } from './dispatch.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
 import { Repeats } from './repeats.js';
+import { ChangesUnderWay } from './under-way.js';
 import { planUndo, runUndo } from './undo.js';
 
 export interface HandlerSources {
@@ -114,24 +116,12 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     return readBarrier(replica());
   }
 
-  /** Changes under way. A repeated request joins the first one, without another entry in the log. */
-  const underWay = new Map<string, Promise<AppliedEntry>>();
-
-  function proposeOnce(command: EntityCommand): Promise<AppliedEntry> {
-    const { requestId } = command;
-    const first = underWay.get(requestId);
-    if (first !== undefined) return first;
-    const entry = propose(replica(), command);
-    underWay.set(requestId, entry);
-    const end = (): void => void underWay.delete(requestId);
-    entry.then(end, end);
-    return entry;
-  }
+  const underWay = new ChangesUnderWay();
 
   async function write(command: EntityCommand): Promise<ApiResult<'model.create'>> {
     // The model would refuse the change too, but that would cost an entry of the log.
     if (storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
-    const { outcome } = await proposeOnce(command);
+    const outcome = outcomeOf(await underWay.propose(replica(), command));
     if (outcome.type !== 'changed') throw refusalOf(outcome);
     // A change from before the present timeline is part of the model with which the timeline began.
     const index = Math.max(outcome.change.index, storage.model.meta()?.journalStart ?? 0);
@@ -179,7 +169,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
       if (storage.model.record('gate', 'model-import') === undefined) throw new QuorateError('gate-closed');
-      const { outcome } = await proposeOnce(prepareImport(entity, stamp(context)));
+      const outcome = outcomeOf(await underWay.propose(replica(), prepareImport(entity, stamp(context))));
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);
       const { change } = outcome;
@@ -312,6 +302,11 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
       };
     },
   };
+}
+
+function outcomeOf(proposed: ProposalOutcome): Outcome {
+  if (!proposed.ok) throw proposed.error;
+  return proposed.entry.outcome;
 }
 
 function viewOf({ name, path, sizeBytes, manifest, problem }: CataloguedSnapshot): SnapshotView {

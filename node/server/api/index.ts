@@ -1,19 +1,18 @@
 /**
- * The API on NATS: receives requests, validates them against the table of verbs, passes them to their handlers and answers.
- * `handlers.ts` holds the work of each verb.
+ * The API on NATS: receives requests, alone or in batches, holds senders to their limits, and answers. `dispatch.ts` validates
+ * each request, and `handlers.ts` holds the work of each verb.
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
 import type { Msg, NatsConnection, Subscription } from '../../../messaging/connection.js';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import { protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import { protocolVersion } from '../../../messaging/protocol.js';
 import {
-  type ApiParsedParams,
-  type ApiResult,
-  type ApiVerb,
+  type ApiBatchAnswer,
+  type ApiBatchResult,
+  apiBatchSchema,
   apiRequestSchema,
-  apiVerbs,
-  sinceOf,
+  isBatched,
 } from '../../../messaging/schemas/api.js';
 import {
   anyControllerQueue,
@@ -23,34 +22,25 @@ import {
   subjectRest,
   subjectToken,
 } from '../../../messaging/subjects.js';
-import type { RequestContext } from '../../cluster/requests.js';
-import { encodeAnswer, type Reading } from '../limits/answers.js';
+import { encodeAnswer } from '../limits/answers.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';
 import type { Log } from '../log/index.js';
-
-export type ApiHandlers = {
-  readonly [V in ApiVerb]: (
-    params: ApiParsedParams<V>,
-    context: RequestContext,
-  ) => ApiResult<V> | Reading<ApiResult<V>> | Promise<ApiResult<V> | Reading<ApiResult<V>>>;
-};
+import { type Asked, type DispatchOptions, dispatch, isVerb } from './dispatch.js';
 
 /** A result to encode and send. */
 interface Due {
   readonly message: Msg;
-  readonly verb: ApiVerb;
+  /** `batch` for the answers to a batch. */
+  readonly verb: string;
   readonly result: unknown;
 }
 
-export interface ApiServerOptions {
+export interface ApiServerOptions extends DispatchOptions {
   readonly connection: NatsConnection;
   readonly subjects: Subjects;
   readonly nodeId: string;
   readonly log: Log;
-  readonly handlers: ApiHandlers;
-  /** Protocol versions of this controller; default: all that this build understands. */
-  readonly protocol?: VersionRange;
   /** Limit for one sender; further requests are refused as `overloaded`. */
   readonly requestsPerSecondMax?: number;
   /** A monotonic clock, in milliseconds. */
@@ -231,38 +221,58 @@ export class ApiServer {
   async #handle(message: Msg): Promise<Due> {
     if (this.#running > requestsMax)
       throw new QuorateError('overloaded', undefined, { details: { retryAfterMs: retryAfterFullMs } });
-    const request = validate(apiRequestSchema, parseJson(message), 'invalid-request', 'the request');
-    const { min, max } = this.#options.protocol ?? supportedVersions;
-    if (request.v < min || request.v > max) {
-      throw new QuorateError(
-        'unsupported-version',
-        `the request has protocol version ${request.v}; this controller understands ${min} to ${max}`,
-      );
+    const asked = askedBy(message);
+    const body = parseJson(message);
+    const isBatch = typeof body === 'object' && body !== null && 'requests' in body && !('requestId' in body);
+    if (isBatch) return { message, verb: 'batch', result: await this.#handleBatch(body, asked) };
+    return { message, verb: asked.verb, result: await dispatch(body, asked, this.#options) };
+  }
+
+  /** The message was counted as one request, so this counts the others, against the same limits. */
+  async #handleBatch(body: unknown, asked: Asked): Promise<ApiBatchResult> {
+    const { requests } = validate(apiBatchSchema, body, 'invalid-request', 'the batch');
+    if (!isVerb(asked.verb) || !isBatched(asked.verb))
+      throw new QuorateError('invalid-request', `${asked.verb} takes one request in a message, not a batch`);
+    const others = requests.length - 1;
+    const retryAfterMs = this.#limits.takeMore(asked.from, others);
+    if (retryAfterMs > 0) throw new QuorateError('overloaded', undefined, { details: { retryAfterMs } });
+    this.counters.requests += others;
+    this.#running += others;
+    const answers = await Promise.all(requests.map((request) => this.#answerInBatch(request, asked)));
+    this.#running -= others;
+    return { answers };
+  }
+
+  async #answerInBatch(request: unknown, asked: Asked): Promise<ApiBatchAnswer> {
+    const { log } = this.#options;
+    try {
+      const result = await dispatch(request, asked, this.#options);
+      if (log.writes('debug')) log.debug('answered a request', describe(request, asked));
+      return { ok: true, result };
+    } catch (cause) {
+      return { ok: false, error: this.#refusal(cause, asked, () => describe(request, asked)) };
     }
-    const verb = subjectRest(message.subject, 3);
-    if (!isVerb(verb) || sinceOf(verb) > max) throw new QuorateError('unknown-verb', `there is no verb ${verb}`);
-    const params = validate(apiVerbs[verb].params, request.params ?? {}, 'invalid-request', verb);
-    const { requestId, origin = null } = request;
-    const context = { requestId, origin, from: senderOf(message) };
-    // Each verb's parameters were validated by its own schema one line above; TypeScript cannot follow that by key.
-    const handler = this.#options.handlers[verb] as (params: unknown, context: RequestContext) => unknown;
-    return { message, verb, result: await handler(params, context) };
   }
 
   #refuse(message: Msg, cause: unknown): void {
-    const error = forWhomItWasMeant(message, toQuorateError(cause));
+    const error = this.#refusal(cause, askedBy(message), () => requestIn(message));
+    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#options.nodeId, error }));
+  }
+
+  /** Counts and logs a refusal. */
+  #refusal(cause: unknown, asked: Asked, request: () => ReturnType<typeof describe>): WireError {
+    const error = forWhomItWasMeant(asked, toQuorateError(cause));
     this.counters.refused += 1;
     this.refusedBy[error.code] = (this.refusedBy[error.code] ?? 0) + 1;
     const { log } = this.#options;
     if (error.code === 'internal')
       log.error('request-failed', 'a request failed', {
-        ...requestIn(message),
+        ...request(),
         error: error.message,
         stack: (error.cause as Error | undefined)?.stack,
       });
-    else if (log.writes('debug')) log.debug('refused a request', { ...requestIn(message), errorCode: error.code });
-    const refusal = { v: protocolVersion, ok: false, node: this.#options.nodeId, error: error.toWire() };
-    this.#respond(message, JSON.stringify(refusal));
+    else if (log.writes('debug')) log.debug('refused a request', { ...request(), errorCode: error.code });
+    return error.toWire();
   }
 
   #respond(message: Msg, answer: Uint8Array | string): void {
@@ -283,21 +293,21 @@ export class ApiServer {
 /** Name of the sender, which the NATS permissions bind to the subject. */
 const senderOf = ({ subject }: Msg): string => subjectToken(subject, 2);
 
-/** Description of a request for the log. */
-function requestIn(message: Msg) {
-  const parsed = apiRequestSchema.safeParse(parseJson(message));
-  const [verb, from] = [subjectRest(message.subject, 3), senderOf(message)];
-  return { requestId: parsed.success ? parsed.data.requestId : undefined, verb, from };
+function askedBy(message: Msg): Asked {
+  return { to: subjectToken(message.subject, 1), from: senderOf(message), verb: subjectRest(message.subject, 3) };
 }
 
+/** Description of a request for the log. */
+function describe(body: unknown, { verb, from }: Asked) {
+  return { requestId: apiRequestSchema.safeParse(body).data?.requestId, verb, from };
+}
+
+const requestIn = (message: Msg) => describe(parseJson(message), askedBy(message));
+
 /** The leader's clients may repeat a refused request: the removal of this controller says nothing about the present leader. */
-function forWhomItWasMeant(message: Msg, error: QuorateError): QuorateError {
-  const isForLeader = subjectToken(message.subject, 1) === 'leader';
+function forWhomItWasMeant({ to }: Asked, error: QuorateError): QuorateError {
+  const isForLeader = to === 'leader';
   return isForLeader && notAMember.has(error.code) ? new QuorateError('not-leader', error.message) : error;
 }
 
 const notAMember: ReadonlySet<string> = new Set(['not-a-member', 'removed']);
-
-function isVerb(verb: string): verb is ApiVerb {
-  return Object.hasOwn(apiVerbs, verb);
-}

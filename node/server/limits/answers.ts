@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import type { ApiResult, ApiVerb } from '../../../messaging/schemas/api.js';
+import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/schemas/api.js';
 
 /** Verbs that answer with pages, and the field that holds the items. */
 const pages = {
@@ -12,7 +12,8 @@ const pages = {
   'model.list': 'entities',
   'model.changes': 'changes',
   'history.list': 'events',
-} as const satisfies { readonly [V in ApiVerb]?: keyof ApiResult<V> };
+  batch: 'answers',
+} as const satisfies { readonly [V in ApiVerb]?: keyof ApiResult<V> } & { readonly batch: keyof ApiBatchResult };
 
 /**
  * A long read, done in pieces and encoded as soon as it is complete, so that no result waits in memory. It is called again
@@ -27,7 +28,7 @@ export interface Answering {
 }
 
 /** @throws QuorateError `too-large` if not even one item fits */
-export function encodeAnswer(verb: ApiVerb, result: unknown, { node, bytesMax }: Answering): Uint8Array {
+export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: Answering): Uint8Array {
   for (let fitting = result; ; ) {
     // The first attempt fits nearly always, so the result is encoded only once.
     const bytes = Buffer.from(JSON.stringify({ v: protocolVersion, ok: true, node, result: fitting }));
@@ -43,7 +44,7 @@ export function encodeAnswer(verb: ApiVerb, result: unknown, { node, bytesMax }:
   }
 }
 
-function halved(verb: ApiVerb, result: unknown): unknown {
+function halved(verb: string, result: unknown): unknown {
   if (!isPaged(verb) || typeof result !== 'object' || result === null) return null;
   const field = pages[verb];
   const items: unknown = Object.entries(result).find(([name]) => name === field)?.[1];
@@ -51,6 +52,6 @@ function halved(verb: ApiVerb, result: unknown): unknown {
   return { ...result, [field]: items.slice(0, Math.floor(items.length / 2)), more: true };
 }
 
-function isPaged(verb: ApiVerb): verb is keyof typeof pages {
+function isPaged(verb: string): verb is keyof typeof pages {
   return Object.hasOwn(pages, verb);
 }

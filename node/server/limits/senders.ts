@@ -29,13 +29,22 @@ export class SenderLimits {
 
   /** Counts a request and returns 0, or returns the milliseconds until `sender` may ask again. */
   take(sender: string): number {
+    return this.#take(sender, 1, 1);
+  }
+
+  /** Likewise for the further requests of a batch. They may overdraw the allowance, so that a batch passes any limit in time. */
+  takeMore(sender: string, requests: number): number {
+    return this.#take(sender, requests, 0);
+  }
+
+  #take(sender: string, requests: number, needed: number): number {
     const { perSecondMax, now } = this.#options;
     const atMs = now();
     const bucket = this.#buckets.get(sender) ?? this.#remember(sender, { left: perSecondMax, atMs });
     bucket.left = Math.min(perSecondMax, bucket.left + ((atMs - bucket.atMs) / 1000) * perSecondMax);
     bucket.atMs = atMs;
-    if (bucket.left >= 1) {
-      bucket.left -= 1;
+    if (bucket.left >= needed) {
+      bucket.left -= requests;
       return 0;
     }
     return Math.max(retryAfterMinMs, Math.ceil(((1 - bucket.left) / perSecondMax) * 1000));
