@@ -1,4 +1,4 @@
-/** Turns a schema into plain code at its first use, for values that a controller validates thousands of times a second. */
+/** Turns a schema into plain code at its first use, for values that are validated thousands of times a second. */
 import * as z from 'zod';
 
 const known = new WeakMap<z.ZodType, z.ZodType>();

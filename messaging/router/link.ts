@@ -1,6 +1,7 @@
 /** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
 import type { z } from 'zod';
 import { parseJson } from '../api-client.js';
+import { compiled } from '../compiled-schema.js';
 import { type ConnectionOptions, type Msg, type NatsConnection, NatsEvents, openConnection } from '../connection.js';
 import { toQuorateError } from '../errors.js';
 import { entityChangeEventSchema } from '../schemas/events.js';
@@ -223,7 +224,7 @@ export class RouterLink {
 
 /** The model change in an event; null if the event holds none that this version understands. */
 export function changeOf(event: unknown): ModelChange | null {
-  const parsed = entityChangeEventSchema.safeParse(event);
+  const parsed = compiled(entityChangeEventSchema).safeParse(event);
   if (!parsed.success) return null;
   const { eventType, position, previousIndex, initialState, finalState } = parsed.data;
   const entity = eventType === 'deleted' ? (initialState ?? finalState) : finalState;

@@ -4,6 +4,7 @@
  * the controller's state through functions in its options, and changes only its own memory.
  */
 import { parseJson } from '../../../messaging/api-client.js';
+import { compiled } from '../../../messaging/compiled-schema.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/connection.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -215,7 +216,7 @@ class NatsRouterService implements RouterService {
   }
 
   #onHeartbeat(message: Msg): void {
-    const heartbeat = validate(heartbeatSchema, parseJson(message), 'invalid-request', 'the heartbeat');
+    const heartbeat = validate(compiled(heartbeatSchema), parseJson(message), 'invalid-request', 'the heartbeat');
     this.#messages.checkSender(message, heartbeat.router);
     this.#counters.heartbeats += 1;
     const disabled = this.#disabled(heartbeat.router);
