@@ -34,6 +34,10 @@ export const featureGates = {
     since: 3,
     summary: 'The journal keeps the values that an update replaced, so that `quorate model undo` can put them back.',
   },
+  'json-commands': {
+    since: 4,
+    summary: 'The log holds changes of entities as JSON, which members read faster.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

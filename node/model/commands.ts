@@ -6,6 +6,8 @@
  * the command, and the lowest that understands it. A command of a format above 1 is proposed only when a feature gate shows
  * that all members understand it (`gates.ts`); this holds for `gate.raise` itself, too. A member that reads an unknown
  * command must stop: if it skipped the command, its model would silently differ from the others' for ever.
+ *
+ * Behind the gate `json-commands`, the array of an entity command is JSON text, with the format of that gate.
  */
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/errors.js';
@@ -128,10 +130,18 @@ export class UnappliableEntry extends QuorateError {
 
 const encoder = new Encoder({ ignoreUndefined: true });
 const decoder = new Decoder();
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+/** The first byte of a JSON array; no MessagePack array begins with it. */
+const bracket = 0x5b;
 
 /** The data of the log entry that carries this command. */
 export function encodeCommand(command: Command): Uint8Array {
   return encoder.encode(layOut(command));
+}
+
+/** JSON costs a member half the time to decode, and keeps a byte order mark that MessagePack drops from a long text. */
+export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
+  return Buffer.from(JSON.stringify(layOut(command).with(0, featureGates['json-commands'].since)));
 }
 
 function layOut(command: Command): unknown[] {
@@ -213,10 +223,10 @@ export function decodeCommand(data: Uint8Array, formatMax: number = supportedVer
 
 function decodeArray(data: Uint8Array): unknown[] {
   try {
-    const decoded = decoder.decode(data);
+    const decoded: unknown = data[0] === bracket ? JSON.parse(utf8.decode(data)) : decoder.decode(data);
     if (Array.isArray(decoded)) return decoded;
   } catch (error) {
-    throw new UnappliableEntry('undecodable', 'the entry is not valid MessagePack', { cause: error });
+    throw new UnappliableEntry('undecodable', 'the entry is neither MessagePack nor JSON', { cause: error });
   }
   throw new UnappliableEntry('undecodable', 'the entry holds no command');
 }

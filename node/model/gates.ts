@@ -6,7 +6,7 @@
  * controller that joins at the same time cannot slip in: no gate is raised while an operation is under way, and a join reads
  * the gates again after its own record is committed.
  */
-import { isFeatureGate, understandsGate } from '../../messaging/feature-gates.js';
+import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/feature-gates.js';
 import type { VersionRange } from '../../messaging/protocol.js';
 import { type Configuration, membersOf } from '../raft/index.js';
 import { type GateRaiseCommand, UnappliableEntry } from './commands.js';
@@ -26,6 +26,25 @@ export interface RaisedGate extends GateRecord {
 /** In the order of their names. */
 export function raisedGates(store: Records): readonly RaisedGate[] {
   return store.records('gate').map(({ key, value }) => ({ gate: key, ...value }));
+}
+
+/** Tells whether a gate is raised without reading the store each time. Only a restore lowers a gate, and it begins a new timeline. */
+export class GateCache {
+  readonly #store: Pick<ModelStore, 'meta' | 'record'>;
+  /** The id of the timeline in which each gate was found raised. */
+  readonly #raisedIn = new Map<FeatureGate, string | undefined>();
+
+  constructor(store: Pick<ModelStore, 'meta' | 'record'>) {
+    this.#store = store;
+  }
+
+  isRaised(gate: FeatureGate): boolean {
+    const timeline = this.#store.meta()?.position.timeline.id;
+    if (timeline !== undefined && this.#raisedIn.get(gate) === timeline) return true;
+    if (this.#store.record('gate', gate) === undefined) return false;
+    this.#raisedIn.set(gate, timeline);
+    return true;
+  }
 }
 
 /** Gates that a controller with these protocol versions does not understand. */

@@ -261,5 +261,5 @@ async function whatIsOlderStaysOut(t: ExecutionContext, cluster: TestCluster): P
   await cluster.waitUntil((all) => all.get('n4')?.state === 'blank', 'n4 to be blank again', patienceMs);
   const error = await t.throwsAsync(cluster.join('n4'), { instanceOf: QuorateError });
   t.is(error?.code, 'check-failed');
-  t.regex(error?.message ?? '', /n4 supports protocol versions up to 1; the cluster uses model-import of version 2/);
+  t.regex(error?.message ?? '', /n4 supports protocol versions up to 1; the cluster uses .*model-import of version 2/);
 }

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { featureGateNames } from '../../messaging/feature-gates.js';
 import type { Member, Operation, VersionRange } from '../../messaging/index.js';
-import { applyBatch, type Command, modelHash, UnappliableEntry } from '../../node/model/index.js';
+import { applyBatch, type Command, GateCache, modelHash, UnappliableEntry } from '../../node/model/index.js';
 import { gateToRaise } from '../../node/server/leader/gate-keeper.js';
 import { MemoryModelStore } from '../support/memory-model-store.js';
 import { begun, Model, normal } from './support.js';
@@ -44,6 +44,19 @@ const operation = (state: Operation['state']): Operation => {
     error: null,
   };
 };
+
+test('a gate counts as raised until a restore begins a timeline without it', (t) => {
+  const model = new Model(undefined, ['a']);
+  const gates = new GateCache(model.store);
+  model.apply(described('a', newer));
+  t.false(gates.isRaised('model-import'));
+  model.apply(raise);
+  t.true(gates.isRaised('model-import'));
+  t.false(gates.isRaised('json-commands'));
+  model.store.transaction(() => model.store.deleteRecord('gate', 'model-import'));
+  model.apply({ type: 'timeline.begin', timeline: { id: 'restored', epoch: 9 } });
+  t.false(gates.isRaised('model-import'));
+});
 
 test('a gate is raised when the model says of every member that it understands it, and once', (t) => {
   const model = new Model(undefined, ['a', 'b']);

@@ -3,6 +3,7 @@ import { entityDraftSchema } from '../../messaging/schemas/model.js';
 import {
   decodeCommand,
   encodeCommand,
+  encodeCommandAsJson,
   kinds,
   prepareCreate,
   prepareDelete,
@@ -84,7 +85,10 @@ test('what was prepared comes out of the log as it went in', (t) => {
     patch('identity', { name: 'n', tags: { a: null }, spec: { externalId: null, type: 'user' } }),
     prepareDelete({ kind: 'identity', id: 'x' }, stamp()),
   ]) {
-    t.deepEqual(decodeCommand(encodeCommand(command)), JSON.parse(JSON.stringify(command)));
+    for (const encode of [encodeCommand, encodeCommandAsJson])
+      t.deepEqual(decodeCommand(encode(command)), JSON.parse(JSON.stringify(command)));
+    t.throws(() => decodeCommand(encodeCommandAsJson(command), 3), { code: 'newer-command' });
+    t.throws(() => decodeCommand(encodeCommandAsJson(command).subarray(0, -1)), { code: 'undecodable-command' });
   }
 });
 

@@ -91,6 +91,15 @@ test.serial('answers that do not fit into one message are asked for again, and n
   t.true(sizes.length > 1);
 });
 
+test.serial('a long text keeps the byte order mark that begins it', async (t) => {
+  await cluster.waitUntil(
+    (statuses) => [...statuses.values()].every(({ gates }) => gates.includes('json-commands')),
+    'commands to be JSON',
+  );
+  const tags = { note: `\uFEFF${'ü'.repeat(300)}` };
+  t.deepEqual((await create('marked', { tags })).entity.tags, tags);
+});
+
 test.serial('a batch that is empty, too long, or of a verb that reads is refused whole', async (t) => {
   const request = { v: 1, requestId: 'request-1', params: { kind: 'service', name: 'never' } };
   for (const [verb, length] of [

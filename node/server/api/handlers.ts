@@ -11,6 +11,7 @@ import type { RequestContext } from '../../cluster/requests.js';
 import { readBarrier, refusalOf } from '../../cluster/requests.js';
 import {
   type EntityCommand,
+  GateCache,
   type ModelMeta,
   type ModelStore,
   type Outcome,
@@ -116,7 +117,8 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     return readBarrier(replica());
   }
 
-  const underWay = new ChangesUnderWay();
+  const gates = new GateCache(storage.model);
+  const underWay = new ChangesUnderWay(gates);
 
   async function write(command: EntityCommand): Promise<ApiResult<'model.create'>> {
     // The model would refuse the change too, but that would cost an entry of the log.
@@ -168,7 +170,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
 
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
-      if (storage.model.record('gate', 'model-import') === undefined) throw new QuorateError('gate-closed');
+      if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
       const outcome = outcomeOf(await underWay.propose(replica(), prepareImport(entity, stamp(context))));
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);

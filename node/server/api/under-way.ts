@@ -1,11 +1,16 @@
 /** Proposes changes of entities. A request that is repeated while its change is under way joins it, without another log entry. */
 import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
-import { type EntityCommand, encodeCommand } from '../../model/index.js';
+import { type EntityCommand, encodeCommand, encodeCommandAsJson, type GateCache } from '../../model/index.js';
 
 type Caller = (outcome: ProposalOutcome) => void;
 
 export class ChangesUnderWay {
+  readonly #gates: GateCache;
   readonly #callers = new Map<string, Caller[]>();
+
+  constructor(gates: GateCache) {
+    this.#gates = gates;
+  }
 
   propose(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
     const { requestId } = command;
@@ -15,7 +20,7 @@ export class ChangesUnderWay {
       first.push(resolve);
       return promise;
     }
-    const data = encodeCommand(command);
+    const data = this.#gates.isRaised('json-commands') ? encodeCommandAsJson(command) : encodeCommand(command);
     const callers = [resolve];
     this.#callers.set(requestId, callers);
     replica.propose(data, (outcome) => {
