@@ -1,7 +1,7 @@
 /**
  * Creates the two certificates of a deployment: its own authority, and the certificate of the NATS servers (X.509 version 3, RFC
  * 5280). Node provides keys and signatures (ECDSA on P-256 with SHA-256); this module only encodes the certificates (DER, X.690).
- * It never reads any, because TLS verifies them.
+ * This file never reads a certificate, because TLS verifies them.
  */
 import {
   createHash,

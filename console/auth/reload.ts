@@ -1,4 +1,4 @@
-/** Makes nats-server reload its accounts. It then closes the connections of revoked keys at once. */
+/** Makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -318,7 +318,7 @@ function olderThanKnown(follow: Follow, position: Position, out: FollowEffects):
 }
 
 /**
- * Events named a newer timeline that the controllers do not know. They may lag; but a single wrong event must not cut the router
+ * Events named a newer timeline that the controllers do not know. The controllers may lag; but a single wrong event must not cut the router
  * off, so after some answers it continues with the controllers' timeline.
  */
 function onOlderReply(follow: Follow, sync: ModelSync, out: FollowEffects): Follow {

@@ -444,7 +444,7 @@ export class Member implements Replica {
     this.#options.listener.applied(entries);
   }
 
-  /** A snapshot has replaced the model. It does not tell whether it contains the waiting proposals. */
+  /** A snapshot has replaced the model. The snapshot does not tell whether it contains the waiting proposals. */
   #onReplaced(index: Index): void {
     this.#callers.fail(new QuorateError('leadership-lost'));
     this.#options.listener.snapshotInstalled(index);

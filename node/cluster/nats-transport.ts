@@ -200,7 +200,7 @@ export class NatsTransport implements Transport {
   }
 }
 
-/** Converts a message of the core to its form on the wire. They differ only in the answer to a forwarded proposal. */
+/** Converts a message of the core to its form on the wire. The two forms differ only in the answer to a forwarded proposal. */
 function toWire(message: Message): RaftWireMessage {
   return message as RaftWireMessage;
 }

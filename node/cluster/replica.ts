@@ -12,7 +12,7 @@ import type { ReadCallback } from './reads.js';
 export type { AppliedEntry, ProposalCallback, ProposalOutcome } from './proposals.js';
 export type { ReadCallback } from './reads.js';
 
-/** Events of a replica. They are called in the turn in which they happen, and must not throw. */
+/** Events of a replica. The listener is called in the turn in which they happen, and must not throw. */
 export interface ReplicaListener {
   applied(entries: readonly AppliedEntry[]): void;
   leadership(leadership: Leadership): void;

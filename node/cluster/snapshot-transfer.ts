@@ -1,6 +1,6 @@
 /**
  * Transfers snapshots: a follower pulls one from the leader in chunks, a few at a time, and resumes after an interruption.
- * It uses the snapshot only when it is complete and its checksum is right.
+ * The follower uses the snapshot only when it is complete and its checksum is right.
  */
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';

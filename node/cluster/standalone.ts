@@ -3,7 +3,7 @@
  * transaction before it answers or publishes anything. Commands that arrive together share one sync. Entries are counted one
  * by one by legacy indexes, and go through the same state machine as those of a cluster.
  *
- * It needs a model storage with synced commits. `decide-start.ts` decides whether a controller is standalone.
+ * The controller needs a model storage with synced commits. `decide-start.ts` decides whether a controller is standalone.
  */
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { applyBatch } from '../model/index.js';

@@ -129,7 +129,7 @@ export class MemberState {
   selfVote: SelfVote | undefined;
   lead: LeaderState | undefined;
 
-  /** The term in which the leader told this member to campaign before it could. It campaigns as soon as it can. */
+  /** The term in which the leader told this member to campaign before it could. The member campaigns as soon as it can. */
   campaignOwedIn: Term | undefined;
 
   electionElapsed = 0;

@@ -286,7 +286,7 @@ export type ProposeRefusalCode =
   /** This member has been removed. */
   | 'removed';
 
-/** Appended to the leader's log. It is committed once an entry with this index *and* this term has been applied. */
+/** Appended to the leader's log. The proposal is committed once an entry with this index *and* this term has been applied. */
 export type Appended = {
   readonly ok: true;
   readonly term: Term;
@@ -440,7 +440,7 @@ export interface RaftStatus {
 // ---------------------------------------------------------------------------------------------------------------- options
 
 /**
- * The debt of a member that lost entries which it may have acknowledged. It must first hold a log at least as up to date
+ * The debt of a member that lost entries which it may have acknowledged. The member must first hold a log at least as up to date
  * (section 3.6.1) as one that ends with `index` in `term`. Until then, or until it knows `index` to be committed, the member
  * does not campaign, and votes only for a candidate that holds such a log. If the member cannot know what it lost, a leader
  * names the debt: see `past.ts`. docs/raft.md has the argument.

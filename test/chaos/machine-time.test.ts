@@ -23,7 +23,7 @@ test('where the system says nothing, all time counts', async (t) => {
   await t.throwsAsync(unknown.within(never, 'what never comes', 200), { name: 'WaitedInVain' });
 });
 
-test('what comes in time is passed on, and so is a failure', async (t) => {
+test('a result that comes in time is passed on, and so is a failure', async (t) => {
   const machine = machineTimeOf(() => [process.pid]);
   t.is(await machine.within(Promise.resolve(7), 'seven', 60_000), 7);
   await t.throwsAsync(

@@ -1,4 +1,4 @@
-/** Whose connections a nats-server has, as it says itself. It needs `http: "127.0.0.1:-1"` in its configuration. */
+/** The connections of a nats-server, as it reports them. The server needs `http: "127.0.0.1:-1"` in its configuration. */
 import type { NatsServer } from '../support/nats.js';
 
 /** How many each controller has there, by id. */

@@ -120,7 +120,7 @@ test('each thing that is wrong is named, with a remedy', (t) => {
   ]);
 });
 
-test('what expires is told a month before, and is wrong three days before', (t) => {
+test('an expiry is a warning a month before, and a failure three days before', (t) => {
   const own = (expiresAt: number) => judged({ ownCertificates: [{ subject: 'client (--tls-cert)', expiresAt }] });
   t.deepEqual(own(days(40)), []);
   t.deepEqual(own(days(20)), ['warn nats-certificates: client (--tls-cert) expires in 20 days, on 2026-12-11']);

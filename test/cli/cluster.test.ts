@@ -114,7 +114,7 @@ test.serial('join, transfer, remove: progress on stderr, the result on stdout, t
   t.deepEqual((json(await run('members', '--json')) as { removed: string[] }).removed, ['n4']);
 });
 
-test.serial('what cannot be taken back is named in a script, and nothing is asked before', async (t) => {
+test.serial('a script has to name the target of an irreversible change, and is asked nothing', async (t) => {
   const follower = (await cluster.followers())[0] ?? '';
   const refused = async (...args: readonly string[]) => {
     const { code, stderr } = await run(...args, '--json');

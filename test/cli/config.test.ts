@@ -122,7 +122,7 @@ test('switches in the environment and in the file', (t) => {
   t.is(refusal({ env: { QUORATE_YES: 'maybe' } }).message, 'QUORATE_YES: "maybe" must be true or false');
 });
 
-test('what is wrong names the flag, the variable, or the line of the file', (t) => {
+test('a refusal names the flag, the variable, or the line of the file', (t) => {
   t.is(refusal({ flags: { limit: '11' } }).message, '--limit: "11" must be a whole number from 1 to 10');
   t.is(refusal({ env: { QUORATE_LIMIT: 'x' } }).message, 'QUORATE_LIMIT: "x" must be a whole number from 1 to 10');
   t.regex(

@@ -130,7 +130,7 @@ test('an archive is one that tar opens', (t) => {
   t.is(readFileSync(path.join(directory, 'a/empty')).length, 0);
 });
 
-test('what looks like a credential is taken out, whichever file it stands in', (t) => {
+test('text that looks like a credential is taken out, whichever file it stands in', (t) => {
   const seed = 'SUAIBDPBAUTWCWBKIO6XHQNINK5FWJW4OHLXC3HQ2KFE4PEJUA44CNHTC4';
   const text = `nats://ann:s3cret@host token=s3cret {"password":"s3cret"} ${seed} eyJ0eXAi.eyJqdGki.c2lnbg`;
   const clean = withoutSecrets(text);
@@ -147,7 +147,7 @@ test('what looks like a credential is taken out, whichever file it stands in', (
     t.notRegex(withoutSecrets(`before ${secret} after`), /cret|eyJ|MHc/, secret);
 });
 
-test('what was JSON is JSON without its secrets too, also where a log quotes JSON', (t) => {
+test('JSON stays valid when its secrets are taken out, also where a log quotes JSON', (t) => {
   const logged = { message: 'refused {"token":"s3cret"}, password=s3cret', password: 's3cret', token: null, count: 3 };
   t.deepEqual(JSON.parse(withoutSecrets(JSON.stringify(logged))), {
     message: 'refused {"token":"***"}, password=***',

@@ -53,7 +53,7 @@ test('however narrow the terminal, each value of a long table is made once', (t)
   t.is(made, long.length * columns.length);
 });
 
-test('what controllers say cannot move the cursor', (t) => {
+test('text from controllers cannot move the cursor', (t) => {
   const [, line = ''] = renderTable([{ name: 'a\u001b[2Jb\nc', count: 1, note: '' }], columns, null);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: that is what is looked for
   t.notRegex(line, /[\u0000-\u001f]/);

@@ -79,7 +79,7 @@ test('completion of commands, options, values and files', (t) => {
   t.false(complete('node', '--').includes('--exit-with-parent'));
 });
 
-test('what only the cluster knows is asked for, with the words before it', (t) => {
+test('completion asks the cluster for its values, with the words typed so far', (t) => {
   t.deepEqual(asks('members', 'join', ''), ['blank', 'members join']);
   t.deepEqual(asks('--json', 'members', 'replace', 'ctrl2', 'c'), ['blank', '--json members replace ctrl2']);
   t.deepEqual(asks('operations', 'cancel', 'op'), ['running-operation', 'operations cancel']);

@@ -249,7 +249,7 @@ test('a model copied from elsewhere over the one that belongs to the log is refu
   refused(t, await put(() => ({ nonsense: true })), 'damaged', /stored position of the model is not valid/);
 });
 
-test('what a remedy names can be pasted, whatever the directory is called', async (t) => {
+test('the command in a remedy can be pasted, whatever the directory is called', async (t) => {
   const directory = join(temporaryDirectory('named'), "ana's data");
   cpSync(await member(), directory, { recursive: true });
   rmSync(join(directory, 'model.db'));

@@ -16,7 +16,7 @@ function readyOf(entries: readonly Entry[], messagesAfterPersist: readonly Messa
   };
 }
 
-test('what the next leader replaces before there is room is not acknowledged to the one before', (t) => {
+test('entries that the next leader replaces before there is room are not acknowledged to the old leader', (t) => {
   const held = new HeldWrites(readyOf([entry(2, 2), entry(3, 2)], [acknowledgement('n2', 2, 3)]));
   held.add(readyOf([entry(2, 3)], [acknowledgement('n3', 3, 2)]));
   const { entries, messagesAfterPersist } = held.ready();
@@ -24,7 +24,7 @@ test('what the next leader replaces before there is room is not acknowledged to 
   t.deepEqual(messagesAfterPersist, [acknowledgement('n3', 3, 2)]);
 });
 
-test('what stays is acknowledged with what follows it', (t) => {
+test('entries that stay are acknowledged together with later ones', (t) => {
   const held = new HeldWrites(readyOf([entry(2, 2)], [acknowledgement('n2', 2, 2)]));
   held.add(readyOf([entry(3, 2)], [acknowledgement('n2', 2, 3)]));
   const { entries, messagesAfterPersist } = held.ready();

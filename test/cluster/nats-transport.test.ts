@@ -6,7 +6,7 @@ import type { Message } from '../../node/raft/index.js';
 import { startNatsServer } from '../support/nats.js';
 import { eventually } from '../support/wait.js';
 
-test('what a member of another cluster says under the same names is dropped, and counted', async (t) => {
+test('a message from another cluster with the same names is dropped, and counted', async (t) => {
   const nats = await startNatsServer();
   const connection = await openConnection({ servers: [nats.url], name: 'both' });
   const transportOf = (nodeId: string, clusterId: string): NatsTransport =>

@@ -89,7 +89,7 @@ test('a request that comes again gets the first outcome, and changes nothing', a
   it.storage.close();
 });
 
-test('who waits for an index is called when the model stands exactly there, in the middle of a batch', async (t) => {
+test('a watcher of an index is called when the model stands exactly there, in the middle of a batch', async (t) => {
   const it = await alone();
   const seen: number[] = [];
   it.replica.whenApplied(7, () => seen.push(it.storage.model.meta()?.position.index ?? 0));

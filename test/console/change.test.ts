@@ -51,7 +51,7 @@ test('the editor gets the entity as YAML, and the key alone writes nothing', (t)
   t.deepEqual(requestsOf(effects), []);
 });
 
-test('what was edited is written once its name was typed, as a patch against the version that was read', (t) => {
+test('an edited entity is written once its name was typed, as a patch against the version that was read', (t) => {
   const shown = afterEditor(yaml('address: "billing.internal:9000"'));
   t.is(changeOf(shown)?.phase.step, 'shown');
   const [typo, none] = confirmed(shown, 'bill');
@@ -122,7 +122,7 @@ test('a write that was not answered is asked for again with the same request id'
   );
 });
 
-test('what was written is said with its new version, and the dialog is gone', (t) => {
+test('a saved change is reported with its new version, and the dialog closes', (t) => {
   const [writing] = confirmed(afterEditor(yaml('address: mine')));
   const done = answered(writing, { ok: true, value: { entity: { ...billing, version: 4 }, position: at(18_191) } });
   t.is(changeOf(done), null);

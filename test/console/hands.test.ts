@@ -109,7 +109,7 @@ test('marks are bounded', (t) => {
   t.is(after.view.lists.routers.marks.length, marksMax);
 });
 
-test('what was saved is said with its path, what was not with why', (t) => {
+test('a saved file is reported with its path, and a failure with its reason', (t) => {
   const saved = stateAfter(healthyState(), { type: 'saved', outcome: { ok: true, value: '/tmp/x.jsonl' } });
   t.is(saved.view.flash?.sentence, 'Written to /tmp/x.jsonl');
   const error = new QuorateError('internal', 'no room').toWire();

@@ -353,7 +353,7 @@ test('how far one is behind that a new leader has not reached yet is not known, 
   t.false(codes(hearing(unreached, statusOf('n2'), statusOf('n3'))).includes('lags'));
 });
 
-test('who begins to look after a member fell silent is told by the leader since when that is', (t) => {
+test('a console that starts after a member fell silent learns from the leader since when', (t) => {
   const lost = statusOf('n1', {
     raft: { progress: [progressOf('n2'), progressOf('n3', { active: false, state: 'probe', lastContactMs: 50_000 })] },
   });

@@ -32,7 +32,7 @@ test('keys get the names that the table uses', (t) => {
   t.deepEqual(names(' '), ['space']);
 });
 
-test('what was typed faster than it was read is taken apart', (t) => {
+test('keys that were typed faster than they were read are taken apart', (t) => {
   t.deepEqual(names('n4\r'), ['n', '4', 'enter']);
   t.deepEqual(names('4\tj'), ['4', 'tab', 'j']);
   t.deepEqual(names('\u0015n4'), ['ctrl-u', 'n', '4']);

@@ -68,7 +68,7 @@ test('a refusal stays with its remedy, and is not taken for an answer that may c
   t.like(again, { verb: 'operation.cancel', requestId: (first as { requestId: string }).requestId });
 });
 
-test('what failed goes on after its checks and a typed name; where a check fails, not at all', (t) => {
+test('a failed operation resumes after its checks and a typed name; where a check fails, not at all', (t) => {
   const asked = opened(failedJoin);
   t.deepEqual(
     verbs(requests(stateAfter(healthyState(), { type: 'operation', operation: failedJoin }), ...keys('6', 'a', '1'))),

@@ -318,7 +318,7 @@ test('the filter of the model is looked for by the controllers', (t) => {
   t.true(request?.verb === 'model.list' && request.params.filter === 'bill');
 });
 
-test('what is copied is what the controllers said', (t) => {
+test('copied text is the answer of the controllers', (t) => {
   const [state, effects] = press(healthyState(), ...keys('3', 'y'));
   const [copy] = effects.filter((effect) => effect.type === 'copy');
   t.is(copy?.type === 'copy' ? JSON.parse(copy.text).id : '', 'edge-ams-1');

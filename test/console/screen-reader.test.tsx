@@ -89,7 +89,7 @@ test('a line in which only time has passed is read out again when the operator d
   t.regex(third ?? '', /n3 \(voter\) has been silent for 13 s/);
 });
 
-test('what a controller says of itself cannot move the cursor where it is read out either', async (t) => {
+test('text from a controller cannot move the cursor in the mode for screen readers either', async (t) => {
   const state = healthyState(size, [
     statusOf('n1', { name: 'a\u001b[2Jb\u009b5;5Hc\u0007d\u202Ee' }),
     statusOf('n2'),

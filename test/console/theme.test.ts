@@ -32,7 +32,7 @@ test('each depth is told only what it can show', (t) => {
   }
 });
 
-test('what is chosen stands out in every theme, and what is wrong looks other than what is well', (t) => {
+test('the selection stands out in every theme, and a fault looks different from health', (t) => {
   for (const { name, depth, theme } of all) {
     const where = `${name} at ${depth}`;
     t.true(theme.selected.inverse === true || theme.selected.backgroundColor !== undefined, where);

@@ -56,7 +56,7 @@ for (const [screen, [state, row]] of Object.entries(screens)) {
   });
 }
 
-test('what runs is not said to run on while the console is cut off', (t) => {
+test('an operation is not shown as running while the console is cut off', (t) => {
   const running = stateAfter(withOperation, tick(startAt + 5_000), ...keys('6'));
   t.regex(frameOf(running), /○ running +5 s/);
   t.regex(frameOf(cutOffAfter(running, 60_000)), /○ running +5 s/);

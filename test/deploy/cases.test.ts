@@ -24,7 +24,7 @@ for (const [name, together] of [
     t.deepEqual(caseNamed(name)?.together, together);
   });
 
-test('what is no case is none', (t) => {
+test('a name that is no case finds none', (t) => {
   t.is(caseNamed('1-4'), undefined);
   t.is(caseNamed(''), undefined);
 });

@@ -49,7 +49,7 @@ test('ids are made from the names: the name where it fits, else one that is the 
   t.regex(why(whole.changed, 'edge west'), /its id here is edge-west-[0-9a-f]{8}: start it with that one/);
 });
 
-test('what has no counterpart is left out, with why', (t) => {
+test('an entity without a counterpart is left out, with the reason', (t) => {
   t.deepEqual(
     whole.leftOut.map(({ kind, name }) => [kind, name]),
     [
@@ -106,7 +106,7 @@ test('the routers of a policy: roles are taken over where they mean the same, el
   t.regex(why(closed.changed, 'pumps dial metrics'), /selects no router, and so allows nothing/);
 });
 
-test('what is taken satisfies the rules of the model, in the order of the plan, and coming again changes nothing', (t) => {
+test('imported entities satisfy the rules of the model, in the order of the plan, and a second import changes nothing', (t) => {
   const model = new Model();
   const plan = planImport(whole, []);
   t.is(plan.create.length, whole.wanted.length);
@@ -141,7 +141,7 @@ test('a part of an export is refused, with the command that exports all of it', 
   t.true(read({ identities }).wanted.length > 0);
 });
 
-test('what is cut off is told: an id made from a long name, and too many role attributes', (t) => {
+test('shortened values are reported: an id made from a long name, and too many role attributes', (t) => {
   const name = `${'pump '.repeat(40)}7`;
   const roleAttributes = Array.from({ length: 70 }, (_, number) => `group-${number}`);
   const source = read({ services: [{ name, roleAttributes }] });

@@ -172,7 +172,7 @@ test.serial('a controller that serves alone gives and takes the same', async (t)
   await alone.end();
 });
 
-test.serial('what OpenZiti exported is shown first, and taken', async (t) => {
+test.serial('an export of OpenZiti is shown first, and then imported', async (t) => {
   const plan = await run(two, 'import', inDirectory('ziti.json'), '--dry-run');
   t.is(plan.code, 0, plan.stderr);
   t.regex(plan.stdout, /new +3 routers, 3 services, 4 identities, 3 policies/);

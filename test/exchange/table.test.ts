@@ -50,7 +50,7 @@ test('the sum below a table is taken as its row says, and pointed out', (t) => {
   );
 });
 
-test('what cannot be meant is refused with its line', (t) => {
+test('a row that makes no sense is refused with its line', (t) => {
   const refused = (text: string, kind?: string): string => {
     const error = t.throws(() => read(text, kind), { instanceOf: QuorateError });
     return `${error?.message} | ${error?.remedy}`;
@@ -65,7 +65,7 @@ test('what cannot be meant is refused with its line', (t) => {
   t.regex(refused('a,b\n1,2'), /has no header/);
 });
 
-test('what is exported for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
+test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
   const entity = (kind: string, id: string, name: string, given: Partial<Entity> = {}): Entity => ({
     ...{ kind, id, name, version: 3, createdAt: 1, updatedAt: 2, tags: {}, spec: { roleAttributes: [] } },
     ...given,

@@ -31,7 +31,7 @@ test('nor may lines that differ come without end, or very long ones', (t) => {
   t.regex(judgeLog('n1', line('x'.repeat(70_000)), 30).join(), /^n1 logged 700\d\d bytes/);
 });
 
-test('what is no line of the log is told: a stack, a warning of Node', (t) => {
+test('output that is no line of the log is reported: a stack, a warning of Node', (t) => {
   t.regex(judgeLog('n1', '(node:1) MaxListenersExceededWarning: a leak\n', 30).join(), /no line of its log.*leak/);
 });
 

@@ -16,7 +16,7 @@ const cluster = 'test';
 const shortestLateWaitMs = 125;
 const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 
-test('whoever waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
+test('a client that waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),
@@ -64,7 +64,7 @@ const leadershipGained = (term: number): string =>
     ...{ namespace: 'cluster', eventType: 'leadership.gained', term },
   });
 
-test('what a leader has is not sent again because of a message: only when nobody has answered it', async (t) => {
+test('a request that a leader has is sent again only if it gets no answer, not because of an event', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),
@@ -155,7 +155,7 @@ test('of a command that makes several changes, the error names the id with which
   t.true(error instanceof QuorateError && error.remedy?.includes('--request-id command-1`'));
 });
 
-test('what takes long is asked for once, and not again while a controller is at it', async (t) => {
+test('a long request is sent once, and not again while a controller works on it', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),

@@ -103,7 +103,7 @@ test('controllers that were all killed prove it when they start, although nobody
   t.is(incident && took(incident), 62);
 });
 
-test('what comes much later is another incident, also while the first one lasts', (t) => {
+test('a fault that comes much later is another incident, also while the first one lasts', (t) => {
   const found = incidentsOf([
     said(0, 'c1', 'peer.disconnected', about('c2')),
     alarm(3_600, 'c3', 'storage-full', 'raised'),

@@ -95,7 +95,7 @@ for (const [number, message] of messages.entries()) {
   });
 }
 
-test('who sent a message is what the subject says, not what the bytes say', (t) => {
+test('the sender of a message is taken from the subject, not from the bytes', (t) => {
   const bytes = encodeRaftMessage({
     protocol,
     clusterId: 'c',

@@ -128,7 +128,7 @@ test('of a joint configuration both halves are needed, so either one can be lost
   t.is(heard('n1', 'n3', 'n4'), 'quorum-present');
 });
 
-test('who the voters are, the most up to date knows; one that lags behind cannot hold a recovery up', (t) => {
+test('the most up-to-date survivor names the voters; one that lags behind cannot hold a recovery up', (t) => {
   const view = viewOfRecovery([
     holding('n1', { lastIndex: 3, voters: ['n1', 'n2'] }),
     holding('n2', { lastIndex: 30 }),
@@ -149,7 +149,7 @@ test('logs that a recovery has left behind are no source, and clusters of the sa
   );
 });
 
-test('who dropped damaged entries may have acknowledged them: then nobody says that nothing is lost', (t) => {
+test('a member that dropped damaged entries may have acknowledged them: then nobody says that nothing is lost', (t) => {
   const losses = (...statuses: readonly NodeStatus[]) => {
     const view = viewOfRecovery(statuses);
     const [chosen] = view.survivors;

@@ -29,7 +29,7 @@ test('UTF-8 with and without its mark, UTF-16 in both orders, and any ends of li
   for (const [how, bytes] of Object.entries(saved)) t.is(decodeText(bytes, 'the file'), text, how);
 });
 
-test('what does not say its encoding is refused, with the line, the byte and how to save it', (t) => {
+test('a file that does not say its encoding is refused, with the line, the byte and how to save it', (t) => {
   t.regex(
     refusal(Buffer.from('name: x\nsite: Zürich\n', 'latin1')),
     /^the file is not saved as UTF-8: line 2 contains the byte FC, .*Windows-1252.* \| Save it again as UTF-8/,

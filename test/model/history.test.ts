@@ -29,7 +29,7 @@ test('an update keeps what it replaced, once all members understand that', (t) =
   t.is(before?.spec['cost'], 6);
 });
 
-test('what was replaced is the same on every member, however it cuts its batches', (t) => {
+test('replaced values are the same on every member, however it cuts its batches', (t) => {
   const commands = (model: Model): void => {
     model.create('router', 'r1', { cost: 5 }, { requestId: 'request-a', at: 1 });
     model.apply(upgraded, raise);

@@ -79,7 +79,7 @@ test('an unknown kind is refused with the kinds that there are', (t) => {
   }
 });
 
-test('what was prepared comes out of the log as it went in', (t) => {
+test('a prepared command comes out of the log as it went in', (t) => {
   for (const command of [
     create({ kind: 'identity', name: 'Zoë 🦊', tags: { 'a/b:c': 'ü', constructor: 'x', hasOwnProperty: 'y' } }),
     patch('identity', { name: 'n', tags: { a: null }, spec: { externalId: null, type: 'user' } }),

@@ -96,7 +96,7 @@ test('a warning that repeats is written once a second, and the next one counts t
   );
 });
 
-test('what looks like a secret is not written, whatever it came with', (t) => {
+test('text that looks like a secret is not written, in any field', (t) => {
   const seed = `SU${'A2'.repeat(28)}`;
   for (const pretty of [false, true]) {
     const { log, written } = memoryLog({ pretty });

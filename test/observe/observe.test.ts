@@ -84,7 +84,7 @@ test('each metric has a name of its own, by the conventions', (t) => {
   }
 });
 
-test('who has found no NATS server is not ready, and says so in words', (t) => {
+test('a controller that has found no NATS server is not ready, and says so in words', (t) => {
   const conditions = readiness(noController);
   t.is(
     healthText('readyz', conditions, false),

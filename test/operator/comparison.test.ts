@@ -103,7 +103,7 @@ test('where they do not go on any more, not ahead at all', async (t) => {
   t.deepEqual([asked.length, asked.at(-1)], [4, 103]);
 });
 
-test('who never answers is missing, and the others are not kept waiting', async (t) => {
+test('a member that never answers is missing, and the others are not kept waiting', async (t) => {
   const { client } = fakeClient({
     a: { stands: [9] },
     b: { stands: [9], sha256: 'other' },

@@ -110,7 +110,7 @@ test.serial(
   },
 );
 
-test.serial('what is spoilt is said to be so: in the list, by verify there and here', async (t) => {
+test.serial('a damaged snapshot is reported as damaged: in the list, by verify there and here', async (t) => {
   t.timeout(120_000);
   const folder = join(cluster.node('n3').dataDirectory, 'backups');
   const good = join(folder, 'n3.snapshot');

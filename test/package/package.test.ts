@@ -7,7 +7,7 @@ import { brokenLinks } from '../docs/links.js';
 import { installPackage } from './installed.js';
 import { firstSteps } from './journey.js';
 
-test('what is packed starts with an empty HOME and no compiler: version, controller, write, console', async (t) => {
+test('the package starts with an empty HOME and no compiler: version, controller, write, console', async (t) => {
   t.timeout(300_000);
   const installed = await installPackage('checkout');
   await t.notThrowsAsync(firstSteps(installed));

@@ -58,11 +58,11 @@ test('a removed id is refused for ever, as voter and as learner', (t) => {
   }
 });
 
-test('who was never a member is not remembered when it is removed', (t) => {
+test('an id that was never a member is not remembered when it is removed', (t) => {
   t.deepEqual(after(abc, auto({ type: 'remove', id: 'x' })), abc);
 });
 
-test('what is refused leaves everything as it was', (t) => {
+test('a refused change leaves everything as it was', (t) => {
   const before = structuredClone(abc);
   t.false(applyConfChange(abc, auto({ type: 'addVoter', id: 'd' }, { type: 'addVoter', id: 'not an id' })).ok);
   t.deepEqual(abc, before);

@@ -195,7 +195,7 @@ test('one’s own vote counts when it is durable, whatever others say before', (
   t.is(raft.role, 'leader');
 });
 
-test('what others know to be committed is believed where the own log holds that very entry, and only there', (t) => {
+test('the commit index of another member is believed only if the own log holds that very entry', (t) => {
   const lone = new Lone({ log: [1, 1, 2] });
   const ask = { type: 'preVote', term: 9, lastIndex: 9, lastTerm: 8 } as const;
   lone.hear({ ...ask, commit: 3, commitTerm: 5 });

@@ -227,7 +227,7 @@ test('ids are never used twice', (t) => {
   t.like(cluster.change('a', [{ type: 'addVoter', id: 'c' }]), { ok: false, code: 'invalid-change' });
 });
 
-test('what cannot be is refused before it is in the log', (t) => {
+test('an impossible change is refused before it is in the log', (t) => {
   const cluster = three();
   const { lastIndex } = cluster.status('a');
   const all = ['a', 'b', 'c'].map((id) => ({ type: 'remove', id }) as const);
@@ -285,7 +285,7 @@ test('a removed member refuses work', (t) => {
   t.like(cluster.raft('c').transferLeadership('a'), { ok: false, code: 'removed' });
 });
 
-test('who holds a committed change that it has not applied does not campaign', (t) => {
+test('a member that holds a committed change that it has not applied does not campaign', (t) => {
   const cluster = three();
   const b = cluster.member('b');
   b.checkpoint(100);
@@ -334,7 +334,7 @@ test('a candidate learns what is committed also from a member whose term is behi
   t.is(lone.raft.role, 'preCandidate', 'it is no vote in this campaign');
 });
 
-test('what the members carry with a change comes out with it, and changes nothing here', (t) => {
+test('the context of a change comes out with it, and changes nothing here', (t) => {
   const cluster = three();
   const context = new Uint8Array([1, 2, 3]);
   const result = cluster

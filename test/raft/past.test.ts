@@ -87,7 +87,7 @@ test('where the logs of the others end counts only if they say it after this lif
   t.deepEqual(lone.raft.debt, { term: 1, index: 4 });
 });
 
-test('what was committed with a forgotten acknowledgement, after another had said where its log ends, is not lost', (t) => {
+test('an entry that was committed with a forgotten acknowledgement, after another had said where its log ends, is not lost', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const { network } = cluster;
   const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
@@ -122,7 +122,7 @@ test('what was committed with a forgotten acknowledgement, after another had sai
   t.deepEqual(cluster.values('b'), ['x']);
 });
 
-test('who has started and not applied its configuration yet says what it remembers all the same', (t) => {
+test('a member that has started and not applied its configuration yet says what it remembers all the same', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const [a, c] = [cluster.member('a'), cluster.member('c')];
   const copy = a.disk.copy();
@@ -145,7 +145,7 @@ test('who has started and not applied its configuration yet says what it remembe
   t.deepEqual(cluster.values('a'), ['x']);
 });
 
-test('who has started and not applied its configuration yet votes for nobody before the others have spoken', (t) => {
+test('a member that has started and not applied its configuration yet votes for nobody before the others have spoken', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const [b, c] = [cluster.member('b'), cluster.member('c')];
   const copy = b.disk.copy();
@@ -235,7 +235,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   t.is(cluster.raft('c').role, 'leader');
 });
 
-test('what a leader says of itself raises no doubts when it comes back to it', (t) => {
+test('the record of a leader about itself raises no doubts when it comes back to that leader', (t) => {
   const lone = new Lone({ log: [1, 1], hasLives: true });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });

@@ -459,7 +459,7 @@ test('a commit index alone needs no sync; with entries it is always stored along
   t.like(lone.raft.ready(), { mustSync: true, hardState: { commit: 2 } });
 });
 
-test('what is applied in one go is bounded', (t) => {
+test('the entries that are applied in one go are bounded', (t) => {
   const cluster = new Cluster(['a'], { committedBytesMax: 200 }).elect('a');
   const { raft } = cluster.member('a');
   raft.propose(

@@ -34,7 +34,7 @@ test('a program written for it compiles, and does what it did', async (t) => {
   await cluster.end();
 });
 
-test('what it left on disk opens whole: voters, half a join, a standalone controller, a router, keys, exports', async (t) => {
+test('data of the first release opens whole: voters, half a join, a standalone controller, a router, keys, exports', async (t) => {
   t.timeout(600_000);
   // The stored files name a port. Where something else has it (another run of this test, say), this one waits.
   const { code, stdout, stderr } = await eventually(

@@ -74,7 +74,7 @@ test('a router that holds something else is named, and no other', async (t) => {
   );
 });
 
-test('what a router held in the history before says nothing', async (t) => {
+test('the position of a router in an earlier history counts for nothing', async (t) => {
   const { source, reader, routers, arrival, holds } = setting();
   routers.push(view('r1', source));
   holds('r1');

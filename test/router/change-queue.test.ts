@@ -39,7 +39,7 @@ async function read(queue: ChangeQueue, countMax = Number.POSITIVE_INFINITY): Pr
   return seen;
 }
 
-test('who waits gets the next change, who comes later all that were queued, in order', async (t) => {
+test('a waiting loop gets the next change, and a later one all queued changes, in order', async (t) => {
   const { queue, push } = queueOf(10);
   const waiting = queue.next();
   push(1, 4);
@@ -49,7 +49,7 @@ test('who waits gets the next change, who comes later all that were queued, in o
   t.deepEqual(await read(queue, 3), [4, 5, 6]);
 });
 
-test('what is queued when the client is closed is still given; who waits is told of the end', async (t) => {
+test('queued changes are still delivered after the client is closed, and a waiting loop ends', async (t) => {
   const { queue, ended, push } = queueOf(10);
   push(1, 3);
   queue.end();

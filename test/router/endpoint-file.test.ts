@@ -16,7 +16,7 @@ const list: EndpointList = {
 };
 const newFile = () => join(temporaryDirectory('router'), 'deep', endpointFileName);
 
-test('what was written is read, and nothing else is left in the folder', async (t) => {
+test('a written list is read back, and nothing else is left in the folder', async (t) => {
   const path = newFile();
   await writeEndpointFile(path, list);
   await writeEndpointFile(path, { ...list, position: { ...list.position, index: 6 } });

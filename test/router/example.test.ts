@@ -60,7 +60,7 @@ test('the example, as it stands in the documentation, satisfies the types of the
   t.deepEqual({ code: compiled.code, said: compiled.stdout }, { code: 0, said: '' }, compiled.stderr);
 });
 
-test('what the example imports is what the package exports', (t) => {
+test('the example imports only names that the package exports', (t) => {
   const { exports } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, { readonly default: string }>>;
   };

@@ -441,7 +441,7 @@ test('legacy and raft indexes are never compared', (t) => {
   t.is(router.follow.sync?.what, 'model');
 });
 
-test('what was asked when the connection broke is asked again', (t) => {
+test('a request that was under way when the connection broke is sent again', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   router.took();

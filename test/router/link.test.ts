@@ -34,7 +34,7 @@ function standStill(forMs: number): void {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-test('what was answered while the router stood still was answered in time, however long that was', async (t) => {
+test('an answer that came while the router stood still counts as in time, however long that was', async (t) => {
   const nats = await startNatsServer();
   const answerer = new Worker(new URL('./support/answering-worker.js', import.meta.url), { workerData: nats.url });
   await once(answerer, 'message');
@@ -53,7 +53,7 @@ test('what was answered while the router stood still was answered in time, howev
   await nats.kill();
 });
 
-test('what is not answered in time is not waited for any longer', async (t) => {
+test('a request that is not answered in time is given up', async (t) => {
   const nats = await startNatsServer();
   const link = await connectedLink(nats.url);
   // A subscriber receives the request, and does not answer.

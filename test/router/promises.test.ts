@@ -438,7 +438,7 @@ test(`${onlyUnderstood}: a change of a kind that a newer version made stops no r
   await inSync(t, cluster, client);
 });
 
-test('who waits for a router to come live is told when it is closed', async (t) => {
+test('a caller that waits for a router to come live is told when the router is closed', async (t) => {
   const cluster = await clusterFor(t);
   for (const controller of cluster.controllers.values()) controller.isServing = false;
   const { client } = await router(t, cluster);
@@ -555,7 +555,7 @@ test('no message, whatever is in it, ends a router or a controller', async (t) =
   await inSync(t, cluster, client);
 });
 
-test('what a router says is small: more is not read, whatever is in it', async (t) => {
+test('a message of a router has a size limit, and a larger one is not read', async (t) => {
   const cluster = await clusterFor(t);
   const [protocol, incarnation] = [{ min: 1, max: 2 }, 1];
   const sayHello = (router: string, padding: string) =>

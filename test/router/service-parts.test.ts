@@ -62,7 +62,7 @@ test('an empty model is one page', async (t) => {
   t.like(await wholeModel(model), { entities: [], pages: 1 });
 });
 
-test('what is read while the model changes is exact at the position that it names', async (t) => {
+test('a part that is read while the model changes is exact at the position that it names', async (t) => {
   const source = filled(40);
   let turns = 0;
   const { model, reader } = shared(source, () => {
@@ -183,7 +183,7 @@ for (const [what, after, code] of [
   });
 }
 
-test('what is sent in a second is bounded, and a refusal says when to ask again', (t) => {
+test('the bytes that are sent in a second are bounded, and a refusal says when to ask again', (t) => {
   let nowMs = 0;
   const throttle = new Throttle({ perSecondMax: 100, now: () => nowMs });
   t.is(throttle.take(60), 0);

@@ -184,7 +184,7 @@ test.serial('an operator who is added may look, and one who only looks may not c
   await stays.close();
 });
 
-test.serial('who did it is told by the key, whatever a message says of it', async (t) => {
+test.serial('the key names the author of a change, whatever the message claims', async (t) => {
   t.timeout(120_000);
   const { client, secured } = await running;
   const heard: EntityChangeEvent[] = [];
@@ -425,7 +425,7 @@ test('beyond this machine nothing starts without authentication or TLS, unless -
   );
 });
 
-test('what runs with --insecure says so in its status, in the first lines that an operator reads, and in its log', async (t) => {
+test('a controller that runs with --insecure says so in its status, in the first lines that an operator reads, and in its log', async (t) => {
   t.timeout(120_000);
   const nats = await startNatsServer();
   const where = ['--nats', nats.url, '--cluster', 'open'];
@@ -446,7 +446,7 @@ test('what runs with --insecure says so in its status, in the first lines that a
   await nats.stop();
 });
 
-test('who holds a token and sends anything else is refused, fills no log, and can enrol after that', async (t) => {
+test('a client that holds a token and sends anything else is refused, fills no log, and can enrol after that', async (t) => {
   t.timeout(180_000);
   const token = { role: 'enrolment', name: 'edge-3' } as const;
   const secured = await startSecuredServer({ cluster: 'demo', identities: [token] });

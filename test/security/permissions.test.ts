@@ -268,7 +268,7 @@ test('every subject has a rule, and stands in both tables; every role is tried',
   t.deepEqual(sorted([...new Set(Object.values(principals).map(({ role }) => role))]), sorted(roles));
 });
 
-test.serial('what one role says arrives at the other, and not what somebody says in its name', async (t) => {
+test.serial('a message of one role arrives at the other, and a forged one does not', async (t) => {
   const [first, second, router, admin] = await Promise.all(
     (['controller ctrl1', 'controller ctrl2', 'router edge-1', 'admin alice'] as const).map(connected),
   );
@@ -294,7 +294,7 @@ test.serial('what one role says arrives at the other, and not what somebody says
   for (const each of [first, second, router, admin]) await each?.connection.close();
 });
 
-test('who is nobody is not let in: without a key, with an unknown one, without TLS, with a server that is not ours', async (t) => {
+test('a stranger is not let in: without a key, with an unknown one, without TLS, with a server that is not ours', async (t) => {
   const { url, port, store } = await secured;
   const refusal = async (options: Parameters<typeof openConnection>[0]): Promise<string> => {
     try {

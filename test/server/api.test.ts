@@ -41,7 +41,7 @@ async function serverWith(handlers: Partial<ApiHandlers>) {
 
 const codeOf = (response: ApiResponse): string => (response.ok ? 'ok' : response.error.code);
 
-test('who asks for the leader and reaches a controller that is no member any more is told to ask again', async (t) => {
+test('a client that asks for the leader and reaches a controller that is no member any more is told to ask again', async (t) => {
   const { server, ask, end } = await serverWith({
     'operation.get': () => {
       throw new QuorateError('removed');

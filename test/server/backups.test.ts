@@ -115,7 +115,7 @@ test('one is written soon after the start and then in each interval; the newest 
   storage.close();
 });
 
-test('what others have put there is never deleted, whatever it is called', async (t) => {
+test('files of others are never deleted, whatever they are called', async (t) => {
   const { backups, storage, folder, files, after } = await setting();
   const others = [
     'c-n10-scheduled-20200101T000000000Z.snapshot',

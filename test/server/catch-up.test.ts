@@ -89,7 +89,7 @@ test('a leader speaks of the present when it has applied what was committed befo
   t.true(catchUp.leads);
 });
 
-test('what a read was answered that was asked before it led says nothing of what it leads', (t) => {
+test('a read that began before this member led does not count for its leadership', (t) => {
   const { catchUp, becomes, answer } = controller();
   becomes('follower', 2, 'n1');
   becomes('leader', 3, 'n2');
@@ -101,7 +101,7 @@ test('what a read was answered that was asked before it led says nothing of what
   t.true(catchUp.leads);
 });
 
-test('who hears no leader is alone after a while, counted from the start or from the last that was heard', (t) => {
+test('a member that hears no leader is alone after a while, counted from the start or from the last that was heard', (t) => {
   const { catchUp, becomes, pass } = controller();
   pass(aloneAfterMs - 1);
   t.false(catchUp.isAlone);

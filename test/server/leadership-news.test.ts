@@ -77,7 +77,7 @@ test('that there is no leader is told once, and only when it lasts', (t) => {
   t.deepEqual(told(), ['state.is_leaderless']);
 });
 
-test('who told that the quorum was lost tells that it is back, also under another leader; who told of nothing does not', (t) => {
+test('only a member that reported a lost quorum reports its return, also under another leader', (t) => {
   const { becomes, pass, told } = member();
   becomes('leader', 2, 'n1');
   becomes('follower', 2);

@@ -105,7 +105,7 @@ test('and by time: what takes long is alone in its turn, and what has steps give
   t.deepEqual(done, [0, 1, 2, 3, 4, 5]);
 });
 
-test('who waits is served in turns, so that a flood of one sender holds up nobody else', async (t) => {
+test('waiting senders are served in turns, so that a flood of one sender holds up nobody else', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done, { perTurnMax: 1, waitingMax: 10 });
   const floods = [0, 1, 2, 3, 4, 5, 6].map((number) => queue.push({ number, from: 'flood' }));
@@ -131,7 +131,7 @@ test('a queue that is cleared hands back what waits, and goes on', async (t) => 
   t.deepEqual(done, [0, 3]);
 });
 
-test('what is done may clear the queue that it came from', async (t) => {
+test('the work of an item may clear the queue that it came from', async (t) => {
   const queue: TurnQueue<Work> = queueOf([], {
     perTurnMax: 1,
     handle: ({ number }) => {
@@ -192,7 +192,7 @@ async function serverWith(requestsPerSecondMax: number) {
   return { server, client, connection, ask, end };
 }
 
-test('who is over the limit is told when to come again, and the others are answered', async (t) => {
+test('a sender that is over the limit is told when to come again, and the others are answered', async (t) => {
   const { ask, end } = await serverWith(20);
   const answers = await Promise.all(Array.from({ length: 30 }, () => ask('flood')));
   const refused = answers.flatMap((answer) => (answer.ok ? [] : [answer.error]));

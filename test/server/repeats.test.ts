@@ -12,7 +12,7 @@ test('a request that is sent again while it is being done, or after, is done onc
   t.is(await repeats.once('b', 'one', work), 3);
 });
 
-test('what was refused is tried again', async (t) => {
+test('a refused request runs again when it is repeated', async (t) => {
   const repeats = new Repeats();
   let tries = 0;
   const work = async () => {

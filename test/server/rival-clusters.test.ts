@@ -85,7 +85,7 @@ test('another process under our own id may be of another cluster too', (t) => {
   t.true(rivals.standsAside, 'and is not taken for ours');
 });
 
-test('who speaks for no cluster has no say', (t) => {
+test('a controller that speaks for no cluster has no say', (t) => {
   t.is(standingOf(nodeStatus('m1', 'blank', null)), null);
   t.is(standingOf(nodeStatus('m1', 'removed', null)), null);
   t.like(standingOf({ ...nodeStatus('m1', 'standalone', null), clusterId: 'alone' }), { voters: 1 });

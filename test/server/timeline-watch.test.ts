@@ -67,7 +67,7 @@ test('a log that began with a higher epoch leaves this one behind', (t) => {
   t.deepEqual(alarms(), []);
 });
 
-test('who was left behind itself passes on what it knows', (t) => {
+test('a member that was left behind itself passes on what it knows', (t) => {
   const newer = { id: 'two', epoch: 3 };
   const { watch, leftBehind } = watching();
   watch.heard(says(newer, { state: 'removed', position: { timeline: one, indexType: 'raft', index: 5 } }));

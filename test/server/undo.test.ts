@@ -63,7 +63,7 @@ test('an update is undone by an update, a creation by a deletion, and a deletion
   t.is((await plan(model, created)).plan.steps.length, 0, 'what was created is gone already');
 });
 
-test('who changed the entity since stands in the way, and may be overwritten field by field', async (t) => {
+test('a later change of the entity stands in the way, and may be overwritten field by field', async (t) => {
   const model = begun();
   model.create('router', 'r1', { cost: 5 });
   model.update('router', 'r1', { spec: { cost: 6 } }, { by: 'alice' });
@@ -83,7 +83,7 @@ test('who changed the entity since stands in the way, and may be overwritten fie
   t.like(model.store.get('router', 'r1'), { tags: { site: 'oslo' }, spec: { cost: 5, disabled: true } });
 });
 
-test('what one command changed is undone as one, in an order in which nothing refers to what is not there', async (t) => {
+test('the changes of one command are undone as one, in an order in which no reference dangles', async (t) => {
   const model = begun();
   const id = 'import-of-monday';
   const commands: Command[] = ['a', 'b'].map((name, place) => {

@@ -45,7 +45,7 @@ test('the alarm ends when the member comes back with another version, or is sile
   t.deepEqual(alarms(), []);
 });
 
-test('what other clusters speak is no concern of this one', (t) => {
+test('the versions of other clusters are no concern of this one', (t) => {
   const { says, alarms } = watching({ min: 1, max: 1 });
   says({ min: 2, max: 2 }, 'another-cluster');
   t.deepEqual(alarms(), []);

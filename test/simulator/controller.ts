@@ -54,7 +54,7 @@ interface Process {
   readonly office: Office | undefined;
 }
 
-/** The member of a process. It may end before it, and another one may take its place: recovery begins a new log. */
+/** The member of a process. The member may end before the process, and another one may take its place: recovery begins a new log. */
 interface Life {
   readonly number: number;
   readonly member: Member;

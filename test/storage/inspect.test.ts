@@ -87,7 +87,7 @@ test('a whole snapshot that is not the one that was announced is not taken', asy
   follower.close();
 });
 
-test('what came and is no snapshot is not called by the name under which it lay here', async (t) => {
+test('a received file that is no snapshot is not called by its temporary name', async (t) => {
   const bytes = Buffer.from('something else');
   const follower = openStorage({ ...about, nodeId: 'n2', directory: temporaryDirectory('follower') });
   const staging = follower.beginStaging({

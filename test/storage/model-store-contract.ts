@@ -149,7 +149,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('what is read at a time has a bound in rows looked at, and one in bytes'), (t) => {
+  test(title('one read has a bound in rows looked at, and one in bytes'), (t) => {
     const setting = makeSetting();
     setting.store().transaction(() => {
       for (const id of ['a', 'b', 'c', 'd', 'e'])
@@ -171,7 +171,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('who refers to an entity is known, and forgotten with what refers'), (t) => {
+  test(title('references to an entity are known, and go with the entity that holds them'), (t) => {
     const setting = makeSetting();
     const target = { kind: 'service', id: 's1' };
     setting.store().transaction(() => {

@@ -162,7 +162,7 @@ test('model.db: what makeDurable covered is there, and the position always fits 
   store.close();
 });
 
-test('what a lost cut of the log would look like is not mistaken for whole: the cut is noticed', (t) => {
+test('a log that was cut short is not mistaken for whole', (t) => {
   // The other way round: were the *synced* part of the log lost, entries would be missing. The test above can see that.
   const path = join(temporaryDirectory('counter'), 'raft.db');
   const store = new SqliteRaftStore(path);

@@ -45,7 +45,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.is(store.removedMark(), null);
   });
 
-  test(title('what persist was given is there after a crash, all kinds of entries as they were'), (t) => {
+  test(title('persisted entries of all kinds are there after a crash, as they were'), (t) => {
     const setting = makeSetting();
     const context = new Uint8Array([1, 2, 3]);
     const entries: Entry[] = [
@@ -113,7 +113,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     }
   });
 
-  test(title('what would break a promise is refused, and changes nothing'), (t) => {
+  test(title('a write that would break a promise is refused, and changes nothing'), (t) => {
     const setting = makeSetting();
     const store = setting.store();
     store.persist({ entries: entriesFrom(1, 5, 2), hardState: hardState(2, 'n1', 3) });

@@ -86,7 +86,7 @@ test('a log that was laid out in advance holds what was written, and its zeros a
   }
 });
 
-test('what an older build left when it was killed while it laid the write-ahead log out goes', (t) => {
+test('the table that an older build left, when it was killed while laying out the write-ahead log, is dropped', (t) => {
   const path = join(temporaryDirectory('laid-out'), 'raft.db');
   const open = () => new SqliteRaftStore(path, { layOutLog: true });
   open().close();

@@ -24,7 +24,7 @@ const start = (directory: string) =>
     recover: false,
   });
 
-test('what the log holds is kept, also above the commit index; a new timeline begins after it', async (t) => {
+test('all entries of the log are kept, also above the commit index; a new timeline begins after it', async (t) => {
   const directory = temporaryDirectory('recover');
   const storage = await survivor(directory);
   const { meta, lastIndex, uncommittedKept } = await storage.recover(request);

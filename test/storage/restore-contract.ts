@@ -110,7 +110,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(hashes[0], hashes[1]);
   });
 
-  test(title('what is staged for a restore survives a crash and the install of a snapshot'), async (t) => {
+  test(title('a file that is staged for a restore survives a crash and the install of a snapshot'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const setting = makeSetting('target');

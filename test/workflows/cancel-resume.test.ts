@@ -104,7 +104,7 @@ test('a cancellation that is accepted is carried out by the next leader', async 
   t.deepEqual(world.configuration.voters, five);
 });
 
-test('who cancels what is not there, or what this leader does not know, is told so', async (t) => {
+test('cancelling an operation that does not exist, or that this leader does not know, is refused', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   await t.throwsAsync(cancel(world), { message: /there is no operation operation-1/ });
   const ending = world.run({ workflow: 'upgrade', node: 'c', from: null });

@@ -312,7 +312,7 @@ test('a record that somebody else wrote is not written over: the run goes on fro
   t.deepEqual(membersOf(world.configuration), ['a', 'b', 'c']);
 });
 
-test('what cannot be taken back cannot be cancelled', async (t) => {
+test('an operation that cannot be taken back cannot be cancelled', async (t) => {
   const world = new World();
   const ending = world.run(removeFollower);
   await world.clock.until(() => world.actionsTaken.includes('a change remove c'), 'the change is proposed');

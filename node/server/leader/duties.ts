@@ -1,5 +1,5 @@
 /**
- * Duties of the leader besides replication. It publishes committed changes (also those that the last leader may have missed),
+ * Duties of the leader besides replication. The leader publishes committed changes (also those that the last leader may have missed),
  * keeps what the model says of the members up to date, and tells of members that come and go.
  */
 

@@ -32,7 +32,7 @@ export class SenderLimits {
     return this.#take(sender, 1, 1);
   }
 
-  /** Likewise for the further requests of a batch. They may overdraw the allowance, so that a batch passes any limit in time. */
+  /** Counts the further requests of a batch, which may overdraw the allowance, so that a batch passes any limit in time. */
   takeMore(sender: string, requests: number): number {
     return this.#take(sender, requests, 0);
   }

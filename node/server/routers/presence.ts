@@ -240,7 +240,7 @@ export class Presence {
     this.#compare(seen);
   }
 
-  /** This member was cut off, and routers may have been, too. They get time to come back. */
+  /** This member was cut off, and routers may have been, too. The routers get time to come back. */
   listenAgain(): void {
     this.#silenceCountsFrom = this.#listenedMs + this.#options.reconnectGraceMs;
   }

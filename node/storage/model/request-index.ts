@@ -1,7 +1,7 @@
 /**
  * Finds the row of the journal that may hold a request id. Request ids come in random order, so an index on disk would cost
  * as much as the rest of a write, and a Map of 100,000 strings keeps the garbage collector busy. This hash table holds only
- * numbers. It names candidates, and the caller reads their rows, so a single row that is pruned need not be removed.
+ * numbers. The table names candidates, and the caller reads their rows, so a single row that is pruned need not be removed.
  */
 import { randomInt } from 'node:crypto';
 import type { Index } from '../../raft/types.js';

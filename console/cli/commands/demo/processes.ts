@@ -121,7 +121,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** The command line of a process; empty if there is none. It shows whether a process id has been reused. */
+/** The command line of a process; empty if there is none. The line shows whether a process id has been reused. */
 export function commandLineOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
