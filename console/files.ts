@@ -3,7 +3,7 @@
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { QuorateError } from '../messaging/errors.js';
-import { readTextFile } from '../messaging/text-file.js';
+import { readTextFile } from '../messaging/text/text-file.js';
 import type { Keymap } from './keys.js';
 import { historyMax } from './state/limits.js';
 import { invisibleCause, parseYaml } from './typed-yaml.js';

@@ -5,11 +5,11 @@
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { type Attempt, Batches } from './api-batches.js';
-import { asRequestError, NatsEvents } from './connection.js';
 import { isErrorCode, isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
+import { asRequestError, NatsEvents } from './nats/connection.js';
+import type { Msg, NatsConnection } from './nats/released-connection.js';
 import { protocolVersion } from './protocol.js';
-import type { Msg, NatsConnection } from './released-connection.js';
 import {
   type ApiParams,
   type ApiResult,

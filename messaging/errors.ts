@@ -3,7 +3,7 @@
  * from this table; docs/errors.md is generated from it.
  */
 import * as z from 'zod';
-import { plainWords } from './schema-problem.js';
+import { plainWords } from './text/schema-problem.js';
 
 interface ErrorEntry {
   readonly meaning: string;

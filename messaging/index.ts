@@ -4,12 +4,6 @@
  * in; nothing here knows how a controller works.
  */
 export * from './api-client.js';
-export {
-  asRequestError,
-  type ConnectionOptions,
-  type NatsConnection as Connection,
-  openConnection,
-} from './connection.js';
 export * from './entity-hash.js';
 export * from './errors.js';
 export * from './feature-gates.js';
@@ -18,11 +12,17 @@ export * from './history/kinds.js';
 export * from './history/read.js';
 export * from './identifiers.js';
 export * from './model-comparison.js';
+export {
+  asRequestError,
+  type ConnectionOptions,
+  type NatsConnection as Connection,
+  openConnection,
+} from './nats/connection.js';
+export * from './nats/released-connection.js';
 export * from './position.js';
 export * from './protocol.js';
 export * from './raft-codec.js';
 export * from './recovery.js';
-export * from './released-connection.js';
 export * from './router/index.js';
 export * from './schemas/api.js';
 export * from './schemas/changes.js';

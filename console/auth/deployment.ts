@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
-import { operatorAccesses, type Principal } from '../../messaging/permissions.js';
+import { operatorAccesses, type Principal } from '../../messaging/nats/permissions.js';
 
 export const managedRoles = ['controller', 'router', 'operator'] as const;
 export type ManagedRole = (typeof managedRoles)[number];

@@ -2,13 +2,13 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { asRequestError, type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
-import { createKeyPair, publicKeyOf } from '../../messaging/nkeys.js';
+import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { readTextFile } from '../../messaging/text-file.js';
+import { readTextFile } from '../../messaging/text/text-file.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {

@@ -1,6 +1,6 @@
 /** Writes the configuration of nats-server from the record of a deployment. Pure. */
-import { permissionsOf, speakerOf } from '../../messaging/permissions.js';
-import { isLoopback } from '../../messaging/security.js';
+import { permissionsOf, speakerOf } from '../../messaging/nats/permissions.js';
+import { isLoopback } from '../../messaging/nats/security.js';
 import { type Deployment, principalsOf } from './deployment.js';
 
 export const fileNames = {

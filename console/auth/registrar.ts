@@ -3,9 +3,9 @@
  * folder of `quorate auth` is, because nats-server's configuration is written there.
  */
 import { createApiClient } from '../../messaging/api-client.js';
-import { type Msg, type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
-import { isPublicUserKey } from '../../messaging/nkeys.js';
+import { type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { isPublicUserKey } from '../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../messaging/subjects.js';

@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writ
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, validate } from '../../messaging/errors.js';
-import { createKeyPair } from '../../messaging/nkeys.js';
-import { readTextFile, reasonOf } from '../../messaging/text-file.js';
+import { createKeyPair } from '../../messaging/nats/nkeys.js';
+import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
 import { makeAuthority, makeServerCertificate } from './certificate.js';
 import {
   type Deployment,

@@ -8,8 +8,8 @@
  */
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
-import { firstProblem, plainWords } from '../../messaging/schema-problem.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
+import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
 import { asNumber, asText, asTruth } from '../state/words/spec-values.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';

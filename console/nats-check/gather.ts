@@ -2,12 +2,17 @@
 import { X509Certificate } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
-import { type ConnectionOptions, type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
 import { toQuorateError } from '../../messaging/errors.js';
-import { denialOf } from '../../messaging/nats-failure.js';
-import { isLoopback } from '../../messaging/security.js';
+import {
+  type ConnectionOptions,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+} from '../../messaging/nats/connection.js';
+import { denialOf } from '../../messaging/nats/failure.js';
+import { isLoopback } from '../../messaging/nats/security.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { readTextFile } from '../../messaging/text-file.js';
+import { readTextFile } from '../../messaging/text/text-file.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { type Certificate, probeServer, type TlsGiven } from './server-probe.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';

@@ -5,7 +5,7 @@ import {
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
   natsServerVersionMin,
-} from '../../messaging/nats-needs.js';
+} from '../../messaging/nats/needs.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { formatBytes, listed, plural } from '../state/words/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';

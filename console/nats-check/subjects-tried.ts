@@ -3,7 +3,7 @@
  * allows any name, the test uses one that nobody has, so its messages reach no one. Where a rule allows a single subject, another
  * client may listen there and misread an empty message, so such subjects are reported as not tested.
  */
-import { type Permissions, type Principal, permissionsOf } from '../../messaging/permissions.js';
+import { type Permissions, type Principal, permissionsOf } from '../../messaging/nats/permissions.js';
 import type { Role } from './facts.js';
 
 export interface Tried {

@@ -4,8 +4,8 @@
  * connection, and never imports the controller's code.
  */
 import { randomUUID } from 'node:crypto';
-import type { NatsConnection } from '../../messaging/connection.js';
 import type { ApiClient } from '../../messaging/index.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../keys.js';
 import type { Clusters, Origin } from '../state/data/contexts.js';

@@ -4,8 +4,8 @@
  * (frames.ts); keys are handled at once.
  */
 import type { ApiClient } from '../../messaging/api-client.js';
-import { type NatsConnection, NatsEvents } from '../../messaging/connection.js';
 import { toQuorateError } from '../../messaging/errors.js';
+import { type NatsConnection, NatsEvents } from '../../messaging/nats/connection.js';
 import type { QuorateEvent } from '../../messaging/schemas/events.js';
 import type { Clusters } from '../state/data/contexts.js';
 import { eventsMax, tickMs } from '../state/limits.js';

@@ -3,7 +3,7 @@
  * published and the time at which this console heard them. Silence is never taken for health.
  */
 import type { ConfigurationView } from '../schemas/status.js';
-import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../words.js';
+import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';
 import { commitMsMax, listenMs, silentAfterMs, staleAfterMs } from './limits.js';

@@ -3,7 +3,7 @@
  * themselves and each other.
  */
 import type { ConfigurationView } from '../schemas/status.js';
-import { formatCount, formatDuration, inOrder, listed, plural } from '../words.js';
+import { formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import type { Level } from './level.js';
 import { acknowledgedMsMax, contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
 import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';

@@ -1,7 +1,7 @@
 /**
  * Findings about the surroundings that no single controller can judge alone: clocks that differ, and the number of NATS servers.
  */
-import { formatDuration } from '../words.js';
+import { formatDuration } from '../text/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
 import type { Reason } from './reasons.js';

@@ -3,7 +3,7 @@
  * voter counts here if it stores entries and acknowledges them.
  */
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
-import { inOrder } from '../words.js';
+import { inOrder } from '../text/words.js';
 import { acknowledgedMsMax } from './limits.js';
 
 /**

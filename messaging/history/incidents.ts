@@ -6,7 +6,7 @@
  * to the incident in which something happened shortly before, or else begins a new one.
  */
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../schemas/events.js';
-import { formatDuration, listed } from '../words.js';
+import { formatDuration, listed } from '../text/words.js';
 import { eventKeyOf } from './kinds.js';
 
 export interface Incident {

@@ -1,9 +1,9 @@
 /** The router client: runs the pure state machine of `router-state.ts` with a NATS connection, a file and a clock. */
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { ConnectionOptions } from '../connection.js';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
+import type { ConnectionOptions } from '../nats/connection.js';
 import type { IndexType } from '../position.js';
 import { protocolVersion, supportedVersions, type VersionRange, versionRangeSchema } from '../protocol.js';
 import {

@@ -5,8 +5,8 @@
 import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
-import { firstProblem, plainWords } from '../schema-problem.js';
 import { type Endpoint, type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
+import { firstProblem, plainWords } from '../text/schema-problem.js';
 
 /** The rule by which a list was refused. */
 export type EndpointRule =

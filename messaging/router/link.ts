@@ -2,8 +2,14 @@
 import type { z } from 'zod';
 import { parseJson } from '../api-client.js';
 import { compiled } from '../compiled-schema.js';
-import { type ConnectionOptions, type Msg, type NatsConnection, NatsEvents, openConnection } from '../connection.js';
 import { toQuorateError } from '../errors.js';
+import {
+  type ConnectionOptions,
+  type Msg,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+} from '../nats/connection.js';
 import { entityChangeEventSchema } from '../schemas/events.js';
 import type { ModelChange } from '../schemas/model.js';
 import { type RouterDirect, routerDirectSchema } from '../schemas/router.js';

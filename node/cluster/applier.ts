@@ -16,8 +16,8 @@ import {
 } from '../raft/index.js';
 import type { Identity, StagedSnapshot, Storage } from '../storage/index.js';
 import type { Clock, Scheduler } from './clock.js';
-import { Compaction, type CompactionPolicy } from './compaction.js';
-import { type FullDisk, isStorageFull } from './full-disk.js';
+import { Compaction, type CompactionPolicy } from './disk/compaction.js';
+import { type FullDisk, isStorageFull } from './disk/full-disk.js';
 import { type AppliedEntry, IndexWatchers } from './replica.js';
 import { RestoreSwitch, type SwitchOutcome } from './restore-switch.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';

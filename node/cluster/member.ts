@@ -24,12 +24,12 @@ import {
 } from '../raft/index.js';
 import type { Identity, StagedSnapshot, Storage } from '../storage/index.js';
 import { Applier } from './applier.js';
-import { Callers } from './callers.js';
+import { Callers } from './callers/index.js';
+import { asError } from './callers/refusals.js';
 import type { Clock, Scheduler } from './clock.js';
-import type { CompactionPolicy } from './compaction.js';
-import { FullDisk, isStorageFull, writeWhenRoom } from './full-disk.js';
+import type { CompactionPolicy } from './disk/compaction.js';
+import { FullDisk, isStorageFull, writeWhenRoom } from './disk/full-disk.js';
 import { LatencyWindow } from './latency.js';
-import { asError } from './refusals.js';
 import type {
   AppliedEntry,
   ProposalCallback,
@@ -41,7 +41,7 @@ import type {
 import type { SnapshotFetcher } from './snapshot-transfer.js';
 import { StalledWrites } from './stalled-writes.js';
 import { defaultTiming, type MemberTiming } from './timing.js';
-import type { Transport } from './transport.js';
+import type { Transport } from './transport/index.js';
 
 export type { AppliedEntry, ProposalCallback, ProposalOutcome, ReadCallback } from './replica.js';
 

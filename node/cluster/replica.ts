@@ -5,12 +5,12 @@
  */
 import type { QuorateError } from '../../messaging/errors.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId, RaftStatus } from '../raft/index.js';
+import type { AppliedEntry, ProposalCallback } from './callers/proposals.js';
+import type { ReadCallback } from './callers/reads.js';
 import type { LatencyWindow } from './latency.js';
-import type { AppliedEntry, ProposalCallback } from './proposals.js';
-import type { ReadCallback } from './reads.js';
 
-export type { AppliedEntry, ProposalCallback, ProposalOutcome } from './proposals.js';
-export type { ReadCallback } from './reads.js';
+export type { AppliedEntry, ProposalCallback, ProposalOutcome } from './callers/proposals.js';
+export type { ReadCallback } from './callers/reads.js';
 
 /** Events of a replica. The listener is called in the turn in which they happen, and must not throw. */
 export interface ReplicaListener {

@@ -9,7 +9,7 @@ import { relateTimelines } from '../../messaging/position.js';
 import type { Index, NodeId } from '../raft/index.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';
-import type { Transport } from './transport.js';
+import type { Transport } from './transport/index.js';
 
 /** Well under NATS's default `max_payload` of 1 MiB. */
 export const chunkBytesMax = 256 * 1024;

@@ -1,8 +1,8 @@
 /** The configuration of one controller. */
 
-import type { ConnectionOptions } from '../../messaging/connection.js';
+import type { ConnectionOptions } from '../../messaging/nats/connection.js';
 import type { VersionRange } from '../../messaging/protocol.js';
-import type { CompactionPolicy } from '../cluster/compaction.js';
+import type { CompactionPolicy } from '../cluster/disk/compaction.js';
 import type { MemberTiming } from '../cluster/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';
 import type { LogLevel } from './log/index.js';

@@ -1,15 +1,20 @@
 /** Starts one controller: storage, connections, then the controller itself. Stops them in the opposite order. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConnectionOptions, type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { denialOf } from '../../messaging/nats-failure.js';
+import {
+  type ConnectionOptions,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+} from '../../messaging/nats/connection.js';
+import { denialOf } from '../../messaging/nats/failure.js';
+import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
+import { ownFirst } from '../../messaging/nats/server-order.js';
 import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
-import { lackSentence, lacksOf } from '../../messaging/security.js';
-import { ownFirst } from '../../messaging/server-order.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { systemClock } from '../cluster/clock.js';
-import { decideStart, type StartAction } from '../cluster/decide-start.js';
+import { decideStart, type StartAction } from '../cluster/start/decide-start.js';
 import {
   type DirectoryLock,
   type DirectoryStorage,

@@ -5,7 +5,7 @@
 import { accessSync, closeSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
-import { shellWord } from '../../messaging/shell-word.js';
+import { shellWord } from '../../messaging/text/shell-word.js';
 import { hasRoom, sideFiles, sizeOf } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
 

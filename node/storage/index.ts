@@ -3,7 +3,7 @@
  *
  * When `raft.persist` returns, its batch is on disk. The model and its position change together or not at all. A snapshot is
  * installed whole or not at all. A damaged entry or snapshot gives an error, never data. Storage needs a local disk that
- * keeps synced data. It never decides whether a directory may be served (`node/cluster/decide-start.ts` does, from the
+ * keeps synced data. It never decides whether a directory may be served (`node/cluster/start/decide-start.ts` does, from the
  * findings of `inspectDirectory`), and never begins a history by itself.
  *
  *     lock.db      the lock of the directory

@@ -5,12 +5,12 @@
  * leader only has to verify that it leads, alone.
  */
 import type { Beginning, Finding, Operation } from '../../messaging/index.js';
-import type { Requester } from './control.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
+import type { Requester } from './engine/control.js';
+import { newOperation } from './engine/record.js';
 import { impactOf } from './impact.js';
-import { backUp } from './mode-steps.js';
-import { newOperation } from './record.js';
-import { failed, waitUntil } from './waits.js';
+import { backUp } from './steps/mode.js';
+import { failed, waitUntil } from './steps/waits.js';
 
 export const leadsAloneMaxMs = 60_000;
 

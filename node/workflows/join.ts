@@ -3,13 +3,13 @@
  * reason.
  */
 import type { OperationParameters } from '../../messaging/index.js';
-import { formatCount } from '../../messaging/words.js';
+import { formatCount } from '../../messaging/text/words.js';
 import { gatesBeyond } from '../model/index.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { impactWith } from './impact.js';
-import { changeMembership, failed, waitUntil } from './waits.js';
+import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 /** A learner with at most this lag counts as caught up; that is less than a moment of load. */
 export const lagSmallMax = 500;

@@ -5,8 +5,8 @@ import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { statusFreshMs } from './facts.js';
 import { impactWith } from './impact.js';
-import { handOver, successorOf } from './leadership.js';
-import { changeMembership, failed, waitUntil } from './waits.js';
+import { handOver, successorOf } from './steps/leadership.js';
+import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 /** A reachable member learns of its removal within moments. */
 export const knowsMaxMs = 30_000;

@@ -9,7 +9,7 @@ import type { ParametersOf, Step, Verification, Work, Workflow } from './definit
 import { impactWith } from './impact.js';
 import { addLearner, appliesAtLeader, catchUp, configurationHoldsIt, prepareCandidate, saysMember } from './join.js';
 import { configurationWithoutIt, handOverFirst, knowsIt, transferLeadership } from './remove.js';
-import { changeMembership, failed, resumeRemedy } from './waits.js';
+import { changeMembership, failed, resumeRemedy } from './steps/waits.js';
 
 type Replace = Extract<OperationParameters, { workflow: 'replace' }>;
 

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
-import { formatCount } from '../../messaging/words.js';
+import { formatCount } from '../../messaging/text/words.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import type { RestoreFile } from './actions.js';
@@ -14,7 +14,7 @@ import { restore as checks, cluster } from './checks/index.js';
 import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import type { RestoreAnswer } from './facts.js';
 import { impactNow } from './impact.js';
-import { backupName, failed, isPassing, waitUntil } from './waits.js';
+import { backupName, failed, isPassing, waitUntil } from './steps/waits.js';
 
 export const stageMaxMs = 3_600_000;
 /** Time limit for a reachable member that makes no progress with the file. */

@@ -7,7 +7,7 @@ import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from 
 import { impactWith } from './impact.js';
 import { appliesAtLeader, catchUp, configurationHoldsIt, promote as promoteStep, saysMember } from './join.js';
 import { handOverFirst, transferLeadership } from './remove.js';
-import { changeMembership, failed } from './waits.js';
+import { changeMembership, failed } from './steps/waits.js';
 
 /** Adapts a step or verification of a join to a member that gets this role. */
 function as<Part extends Step | Verification>(role: 'voter' | 'learner', part: Part): Part {

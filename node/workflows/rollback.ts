@@ -4,16 +4,16 @@
  * the step `count-by-legacy`, a cluster of one remains, and the operation may be started again.
  */
 
-import { formatCount } from '../../messaging/words.js';
+import { formatCount } from '../../messaging/text/words.js';
 import { membersOf } from '../raft/index.js';
 import { cluster, member, mode } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { impactOf } from './impact.js';
-import { handOver } from './leadership.js';
 import { leadsMaxMs } from './migrate.js';
-import { backUp, lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './mode-steps.js';
 import { untilItKnows } from './remove.js';
-import { changeMembership, failed, waitUntil } from './waits.js';
+import { handOver } from './steps/leadership.js';
+import { backUp, lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
+import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 const takeLead: Step = {
   name: 'take-lead',

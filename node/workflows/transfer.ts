@@ -3,8 +3,8 @@ import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
 import { bestSuccessor } from './facts.js';
 import { impactNow } from './impact.js';
-import { handOver } from './leadership.js';
-import { failed, waitUntil } from './waits.js';
+import { handOver } from './steps/leadership.js';
+import { failed, waitUntil } from './steps/waits.js';
 
 export const leadsMaxMs = 10_000;
 

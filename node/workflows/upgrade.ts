@@ -4,14 +4,14 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 import type { WorkflowParameters } from '../../messaging/index.js';
-import { formatCount } from '../../messaging/words.js';
+import { formatCount } from '../../messaging/text/words.js';
 import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';
 import { impactNow } from './impact.js';
 import { appliesAtLeader, catchUpMaxMs } from './join.js';
 import { transferLeadership } from './remove.js';
-import { failed, waitUntil } from './waits.js';
+import { failed, waitUntil } from './steps/waits.js';
 
 /** Time for the operator to install the new version. */
 export const restartMaxMs = 3_600_000;

@@ -38,7 +38,7 @@ for (const [file, source] of refused) {
 }
 
 const allowed: readonly (readonly [file: string, source: string])[] = [
-  ['messaging/connection.ts', "import { connect } from 'nats';\nimport { x } from './errors.js';"],
+  ['messaging/nats/connection.ts', "import { connect } from 'nats';\nimport { x } from './errors.js';"],
   ['node/raft/core.ts', "import { Progress } from './progress.js';"],
   [
     'node/raft/core.ts',

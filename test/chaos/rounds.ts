@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import type { ModelChange, Position } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { tailOf } from '../support/process.js';
 import { type Random, seededRandom } from '../support/random.js';

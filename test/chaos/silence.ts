@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../console/cli/commands/cluster/cluster-view.js';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 
 export interface Silence {
   /** Longest time without an acknowledged write. */

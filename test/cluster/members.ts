@@ -1,13 +1,13 @@
 /** Members in one process, over a real nats-server and real files: the layer below the controller. */
 
-import { type NatsConnection, openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import type { VersionRange } from '../../messaging/protocol.js';
 import { eventLoopScheduler, systemClock } from '../../node/cluster/clock.js';
 import { type AppliedEntry, Member, type ProposalOutcome } from '../../node/cluster/member.js';
-import { NatsTransport } from '../../node/cluster/nats-transport.js';
 import { SnapshotFetcher, SnapshotServer } from '../../node/cluster/snapshot-transfer.js';
 import type { MemberTiming } from '../../node/cluster/timing.js';
+import { NatsTransport } from '../../node/cluster/transport/nats-transport.js';
 import { type Command, encodeCommand } from '../../node/model/index.js';
 import {
   applyConfChange,

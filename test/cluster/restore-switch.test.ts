@@ -1,7 +1,7 @@
 import test from 'ava';
 import { RestoreSwitch, type SwitchOutcome } from '../../node/cluster/restore-switch.js';
 import { SnapshotFetcher } from '../../node/cluster/snapshot-transfer.js';
-import type { Transport } from '../../node/cluster/transport.js';
+import type { Transport } from '../../node/cluster/transport/index.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { openQuietDisk } from '../simulator/quiet-disk.js';
 

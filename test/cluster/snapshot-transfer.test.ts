@@ -8,7 +8,7 @@ import {
   SnapshotFetcher,
   SnapshotServer,
 } from '../../node/cluster/snapshot-transfer.js';
-import type { Transport } from '../../node/cluster/transport.js';
+import type { Transport } from '../../node/cluster/transport/index.js';
 import { initialConfiguration } from '../../node/raft/index.js';
 import { openQuietDisk } from '../simulator/quiet-disk.js';
 

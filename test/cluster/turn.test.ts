@@ -2,7 +2,7 @@
 import test from 'ava';
 import { Member } from '../../node/cluster/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../node/cluster/snapshot-transfer.js';
-import type { PeerVerb, Transport } from '../../node/cluster/transport.js';
+import type { PeerVerb, Transport } from '../../node/cluster/transport/index.js';
 import { encodeCommand } from '../../node/model/index.js';
 import { initialConfiguration, type Message, type NodeId } from '../../node/raft/index.js';
 import type { Storage } from '../../node/storage/index.js';

@@ -1,6 +1,7 @@
 /** A client of no cluster at all: it says and answers what it is told to. For tests of the shell, and to look at screens. */
-import type { NatsConnection } from '../../messaging/connection.js';
+
 import type { ApiClient, NodeStatus, Operation, QuorateEvent } from '../../messaging/index.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
 
 export interface FakeCluster {
   readonly client: ApiClient;

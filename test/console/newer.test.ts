@@ -6,7 +6,7 @@ import test from 'ava';
 import { titleOf } from '../../console/cli/commands/operations/operation-flow.js';
 import type { State } from '../../console/state/state.js';
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { type OperationView, operationViewSchema } from '../../messaging/schemas/operations.js';
 import { type NodeStatus, nodeStatusSchema } from '../../messaging/schemas/status.js';
 import { subjectsOf } from '../../messaging/subjects.js';

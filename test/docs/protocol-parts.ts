@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { wireErrorSchema } from '../../messaging/errors.js';
 import { identifierPattern } from '../../messaging/identifiers.js';
-import { type Principal, permissionsOf, readOnlyVerbs } from '../../messaging/permissions.js';
+import { type Principal, permissionsOf, readOnlyVerbs } from '../../messaging/nats/permissions.js';
 import { positionSchema, timelineSchema } from '../../messaging/position.js';
 import { versionRangeSchema } from '../../messaging/protocol.js';
 import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';

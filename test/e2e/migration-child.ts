@@ -3,7 +3,7 @@
  * it is tidied up: NATS_URL DIRECTORY [STEP]. Steps of the exchange of the model are met at once (`commit`), those of the
  * operation when their record says that they run.
  */
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { operationSchema } from '../../messaging/schemas/operations.js';
 import { runController } from '../../node/server/run.js';
 

@@ -4,8 +4,8 @@
  */
 import test from 'ava';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import { newRequestId } from '../../messaging/identifiers.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startProcess, startQuorate } from '../support/process.js';

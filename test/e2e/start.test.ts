@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { startNatsServer } from '../support/nats.js';
 import { startQuorate } from '../support/process.js';
 import { seededRandom } from '../support/random.js';

@@ -1,8 +1,8 @@
 /** The short run of hostile messages, and a flood. The long one: `npm run fuzz -- --messages 1000000`. */
 import test from 'ava';
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
-import { permissionsOf } from '../../messaging/permissions.js';
+import { openConnection } from '../../messaging/nats/connection.js';
+import { permissionsOf } from '../../messaging/nats/permissions.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { eventually } from '../support/wait.js';
 import { anySubjectOf, reaches } from './listeners.js';

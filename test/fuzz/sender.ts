@@ -1,7 +1,7 @@
 /** The hostile sender: draws what it says and where, keeps real messages to say them again, and speaks also without a client. */
 import { connect } from 'node:net';
-import type { Msg, NatsConnection } from '../../messaging/connection.js';
-import { natsHeaders } from '../../messaging/connection.js';
+import type { Msg, NatsConnection } from '../../messaging/nats/connection.js';
+import { natsHeaders } from '../../messaging/nats/connection.js';
 import type { Random } from '../support/random.js';
 import { reaches } from './listeners.js';
 import {

@@ -1,6 +1,6 @@
 /** A client of its own process, which writes without end until its input closes; then it says how it went. */
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 
 const [url = '', cluster = ''] = process.argv.slice(2);
 const everyMs = 20;

@@ -4,8 +4,8 @@
  * With `--bootstrap`, the others must be refused, and the command that this refusal names must make them members.
  */
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import type { NodeStatus } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import type { NatsServer } from '../support/nats.js';
 import { type RunningProcess, runQuorate, startQuorate, tailOf } from '../support/process.js';
 import type { Random } from '../support/random.js';

@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { readCreds, tlsMaterial } from '../../messaging/credential-files.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { createKeyPair } from '../../messaging/nkeys.js';
+import { readCreds, tlsMaterial } from '../../messaging/nats/credential-files.js';
+import { createKeyPair } from '../../messaging/nats/nkeys.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 

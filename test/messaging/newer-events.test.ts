@@ -1,8 +1,8 @@
 /** Readers count and skip the events of a newer version that they do not know, and go on. */
 import test from 'ava';
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../messaging/index.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { startNatsServer } from '../support/nats.js';

@@ -1,7 +1,7 @@
 /** Which NATS server a connection that wants its servers in order tries next, in virtual time. */
 import test from 'ava';
 import type { Server } from 'nats';
-import { addressOf, inOrder, ownFirst } from '../../messaging/server-order.js';
+import { addressOf, inOrder, ownFirst } from '../../messaging/nats/server-order.js';
 
 const serverAt = (listen: string): Server => ({
   listen,

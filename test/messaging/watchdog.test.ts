@@ -1,6 +1,6 @@
 /** A connection that looks whole and is not is left, and made anew: with a real nats-server behind a network that fails. */
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { startLaneProxy } from '../chaos/lane-proxy.js';
 import { startNatsServer } from '../support/nats.js';
 import { eventually } from '../support/wait.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { realClock } from '../../messaging/router/clock.js';
 import { RouterLink } from '../../messaging/router/link.js';
 import { subjectsOf } from '../../messaging/subjects.js';

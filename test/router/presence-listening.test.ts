@@ -3,8 +3,8 @@
  * fires timers before arrived messages are handled, as in a busy process.
  */
 import test from 'ava';
-import type { Msg, NatsConnection } from '../../messaging/connection.js';
 import type { Heartbeat } from '../../messaging/index.js';
+import type { Msg, NatsConnection } from '../../messaging/nats/connection.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { createRouterService, type RouterServiceEvent } from '../../node/server/routers/index.js';
 

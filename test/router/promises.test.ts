@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import ava from 'ava';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { endpointFileName, readEndpointFile } from '../../messaging/router/endpoint-file.js';
 import { subjectsOf } from '../../messaging/subjects.js';

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
 import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { fileAt, stage } from '../restore/support.js';

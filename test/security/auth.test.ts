@@ -6,9 +6,9 @@ import test from 'ava';
 import { makeAuthority, makeServerCertificate, serverDays } from '../../console/auth/certificate.js';
 
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { createKeyPair } from '../../messaging/nkeys.js';
+import { openConnection } from '../../messaging/nats/connection.js';
+import { createKeyPair } from '../../messaging/nats/nkeys.js';
 import type { EntityChangeEvent } from '../../messaging/schemas/events.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { json, payloadKinds } from '../fuzz/payloads.js';

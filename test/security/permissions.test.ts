@@ -3,10 +3,10 @@
  * pairs are listed here by hand; all else must be refused.
  */
 import test from 'ava';
-import { type NatsConnection, NatsEvents, openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { denialOf } from '../../messaging/nats-failure.js';
-import { type Principal, readOnlyVerbs, rules } from '../../messaging/permissions.js';
+import { type NatsConnection, NatsEvents, openConnection } from '../../messaging/nats/connection.js';
+import { denialOf } from '../../messaging/nats/failure.js';
+import { type Principal, readOnlyVerbs, rules } from '../../messaging/nats/permissions.js';
 import { apiVerbs } from '../../messaging/schemas/api.js';
 import { roles, routerVerbs, type Subjects, subjectPatternsOf, subjectsOf } from '../../messaging/subjects.js';
 import { startSecuredServer } from '../support/secured.js';

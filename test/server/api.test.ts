@@ -1,7 +1,7 @@
 /** A controller's answers on each kind of subject, on a real nats-server. */
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';

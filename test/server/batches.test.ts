@@ -1,8 +1,8 @@
 /** Writes that share a message: the API client against a real controller, and against one that knows no batches. */
 import test from 'ava';
 import { createApiClient } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { apiResponseSchema, batchRequestsMax } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { startCluster } from '../support/cluster.js';

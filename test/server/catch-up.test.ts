@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import { parseJson } from '../../messaging/api-client.js';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { type EndpointList, endpointListSchema } from '../../messaging/schemas/router.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import type { ReadCallback } from '../../node/cluster/replica.js';

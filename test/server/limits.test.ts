@@ -1,6 +1,6 @@
 /** The limits for one sender: its flood blocks neither the event loop nor the answers to others. */
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../messaging/schemas/api.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';

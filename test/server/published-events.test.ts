@@ -1,6 +1,6 @@
 /** How members know which changes of the model were published. */
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { systemClock } from '../../node/cluster/clock.js';
 import type { ChangeRow } from '../../node/model/store.js';

@@ -1,6 +1,6 @@
 /** Only one controller begins a cluster of its own, however slow the others are. */
 import test from 'ava';
-import { openConnection } from '../../messaging/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { Seat } from '../../node/server/start/seat.js';
 import { startNatsServer } from '../support/nats.js';

@@ -103,7 +103,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'lost log rejoining as an empty voter',
-    file: 'node/cluster/decide-start.js',
+    file: 'node/cluster/start/decide-start.js',
     find: 'const rule = ruleFor(situation);',
     replace:
       "const rule = situation.raft === 'none' && situation.model === 'raft' ? startRules[startRules.length - 1] : ruleFor(situation);",
@@ -111,7 +111,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'damaged log started all the same',
-    file: 'node/cluster/decide-start.js',
+    file: 'node/cluster/start/decide-start.js',
     find: "damage: raft.damage.length + model.damage.length > 0 ? 'found' : 'none',",
     replace: "damage: 'none',",
     why: 'A member with a rotten entry begins to serve, and stops in the midst of it.',
@@ -224,14 +224,14 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'of what found no room only the last is kept',
-    file: 'node/cluster/held-writes.js',
+    file: 'node/cluster/disk/held-writes.js',
     find: 'this.#entries = [...this.#entries.filter(({ index }) => index < first.index), ...ready.entries];',
     replace: 'this.#entries = ready.entries;',
     why: 'The log gets a gap where the disk was full for more than one turn.',
   },
   {
     name: 'acknowledged although it was replaced before there was room',
-    file: 'node/cluster/held-writes.js',
+    file: 'node/cluster/disk/held-writes.js',
     find: 'this.#messages = this.#messages.filter((message) => !acknowledges(message, first.index));',
     replace: '',
     why: 'A leader counts entries that were never stored, because the next one took their place while the disk was full.',
@@ -517,7 +517,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'read answered before it is applied',
-    file: 'node/cluster/reads.js',
+    file: 'node/cluster/callers/reads.js',
     find: 'this.#ready.filter((each) => each.index <= applied);',
     replace: 'this.#ready.filter(() => true);',
     why: 'The model is read before it holds what the read must see.',
@@ -654,7 +654,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'messages of another log heard',
-    file: 'node/cluster/other-log.js',
+    file: 'node/cluster/transport/other-log.js',
     find: "return relation === 'same' ? undefined : relation;",
     replace: 'return undefined;',
     why: 'Members from before a recovery disturb those after it.',
@@ -718,14 +718,14 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'lost leadership not told to who waits',
-    file: 'node/cluster/proposals.js',
+    file: 'node/cluster/callers/proposals.js',
     find: "if (leadership.role === 'leader' && waiting.term === leadership.term)",
     replace: 'if (true)',
     why: 'A client waits for an entry that will never be.',
   },
   {
     name: 'acknowledged when appended',
-    file: 'node/cluster/callers.js',
+    file: 'node/cluster/callers/index.js',
     find: 'else\n                this.#proposals.await(result.index, result.term, callback);',
     replace:
       "else callback({ ok: true, entry: { index: result.index, term: result.term, outcome: { type: 'refused', index: result.index, code: 'not-found', message: '' } } });",

@@ -4,7 +4,7 @@
  * schedule draws which kinds of faults it has at all ("swarm testing", Groce and others 2012): many bugs need one kind of
  * fault again and again, and are drowned when all kinds come at once.
  */
-import type { CompactionPolicy } from '../../node/cluster/compaction.js';
+import type { CompactionPolicy } from '../../node/cluster/disk/compaction.js';
 import type { MemberTiming } from '../../node/cluster/timing.js';
 import type { Message, RaftLimits } from '../../node/raft/types.js';
 import { type Random, seededRandom } from '../support/random.js';

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava, { type ExecutionContext } from 'ava';
-import { decideStart } from '../../node/cluster/decide-start.js';
+import { decideStart } from '../../node/cluster/start/decide-start.js';
 import { modelHash } from '../../node/model/hash.js';
 import { type Command, encodeCommand } from '../../node/model/index.js';
 import type { Entry } from '../../node/raft/index.js';

@@ -4,10 +4,10 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
-import type { NatsConnection } from '../../messaging/connection.js';
-import { openConnection } from '../../messaging/connection.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { ApiParams, Entity, ModelChange, NodeStatus, OperationView } from '../../messaging/index.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
+import { openConnection } from '../../messaging/nats/connection.js';
 import { type NatsServer, startNatsServer } from './nats.js';
 import { quorateMain, type RunningProcess, startProcess, tailOf } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';

@@ -1,9 +1,9 @@
 /** The end of a migration, in virtual time: the routers come over, fast or slowly or not, and the record says how far they are. */
 import test from 'ava';
 import type { Operation, WorkflowParameters } from '../../messaging/index.js';
+import { newOperation } from '../../node/workflows/engine/record.js';
 import { workflows } from '../../node/workflows/index.js';
-import { arrivedMaxMs, arrivedPollMs, arrivedStillMaxMs } from '../../node/workflows/mode-steps.js';
-import { newOperation } from '../../node/workflows/record.js';
+import { arrivedMaxMs, arrivedPollMs, arrivedStillMaxMs } from '../../node/workflows/steps/mode.js';
 import { World } from './world.js';
 
 const parameters: WorkflowParameters = { workflow: 'migrate', node: null, leaveBehind: [] };

@@ -4,9 +4,9 @@ import { QuorateError } from '../../messaging/errors.js';
 import type { Operation, WorkflowParameters } from '../../messaging/index.js';
 import { byCodeUnit } from '../../node/model/index.js';
 import { type Configuration, membersOf } from '../../node/raft/index.js';
+import { stepsOf } from '../../node/workflows/engine/record.js';
 import { attemptOf, workflows } from '../../node/workflows/index.js';
-import { stepsOf } from '../../node/workflows/record.js';
-import { backupName } from '../../node/workflows/waits.js';
+import { backupName } from '../../node/workflows/steps/waits.js';
 import { World } from './world.js';
 
 const olga = { requestedBy: 'olga', origin: 'olga@ops1' };

@@ -1,10 +1,10 @@
 /** The steps around the change of a migration and the way back, in virtual time; as a whole: test/e2e/migration.test.ts. */
 import test from 'ava';
 import type { IndexType, Operation, WorkflowParameters } from '../../messaging/index.js';
+import { newOperation } from '../../node/workflows/engine/record.js';
 import type { Facts } from '../../node/workflows/facts.js';
 import { workflows } from '../../node/workflows/index.js';
-import { publishedMaxMs } from '../../node/workflows/mode-steps.js';
-import { newOperation } from '../../node/workflows/record.js';
+import { publishedMaxMs } from '../../node/workflows/steps/mode.js';
 import { World } from './world.js';
 
 const impact = { voters: 1, healthyVoters: 1, quorum: 1, failuresSurvived: 0 };

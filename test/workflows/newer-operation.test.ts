@@ -1,9 +1,9 @@
 /** An operation that a newer version began, and that an older leader inherits: neither left running for ever nor broken. */
 import test from 'ava';
 import type { Operation, WorkflowName, WorkflowParameters } from '../../messaging/index.js';
-import { likeliestToKnow } from '../../node/workflows/hand-on.js';
+import { likeliestToKnow } from '../../node/workflows/engine/hand-on.js';
+import { newOperation } from '../../node/workflows/engine/record.js';
 import { inWords, type Step, type Workflow, workflows } from '../../node/workflows/index.js';
-import { newOperation } from '../../node/workflows/record.js';
 import { World } from './world.js';
 
 const newer = { min: 1, max: 2 };

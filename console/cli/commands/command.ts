@@ -4,7 +4,7 @@
  */
 import type { z } from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { plainWords } from '../../../messaging/schema-problem.js';
+import { plainWords } from '../../../messaging/text/schema-problem.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
 import type { Completes, SettingTable, SettingValues } from '../config/setting.js';
 import { type Target, targetText } from '../config/target.js';

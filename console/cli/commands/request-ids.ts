@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
 import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 
 /**
  * A client whose changes carry ids derived from `given`. If the outcome of a change is unknown, the error names the command that

@@ -1,11 +1,11 @@
 /** A connection to NATS with an API client, for the duration of a command. */
 import { hostname, userInfo } from 'node:os';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import type { ConnectionOptions, NatsConnection } from '../../../messaging/connection.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { lackSentence, lacksOf } from '../../../messaging/security.js';
+import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
+import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { readTextFile } from '../../../messaging/text-file.js';
+import { readTextFile } from '../../../messaging/text/text-file.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
 import type { SettingValues } from '../config/setting.js';
 import type { CommandContext } from './command.js';
@@ -26,7 +26,7 @@ export async function withSession<T>(
 ): Promise<T> {
   // Loaded on demand, so that `--help` and completion start faster.
   const [{ openConnection }, { createApiClient }, { withRequestIds }] = await Promise.all([
-    import('../../../messaging/connection.js'),
+    import('../../../messaging/nats/connection.js'),
     import('../../../messaging/api-client.js'),
     import('./request-ids.js'),
   ]);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument, type YAMLMap } from 'yaml';
 import { QuorateError } from '../../../messaging/errors.js';
-import { readTextFile } from '../../../messaging/text-file.js';
+import { readTextFile } from '../../../messaging/text/text-file.js';
 import { asTyped, invisibleCause } from '../../typed-yaml.js';
 import { userFolder } from '../../user-folders.js';
 import { didYouMean } from '../output/suggest.js';

@@ -1,6 +1,6 @@
 /** Resolves settings: flag, then environment variable, then config file, then default. Errors name the source. */
 import { QuorateError } from '../../../messaging/errors.js';
-import { plainWords } from '../../../messaging/schema-problem.js';
+import { plainWords } from '../../../messaging/text/schema-problem.js';
 import type { ConfigFile } from './file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
 

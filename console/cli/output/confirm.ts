@@ -1,7 +1,7 @@
 /** Asks for a typed confirmation, so that a single key never changes the cluster. */
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../../../messaging/errors.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Output } from './output.js';
 
 export interface Confirmation {

@@ -4,7 +4,6 @@
 import { parseAllDocuments, stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { firstProblem, plainWords } from '../../../messaging/schema-problem.js';
 import {
   type Entity,
   type EntityPatch,
@@ -12,6 +11,7 @@ import {
   entityKindSchema,
   entityNameSchema,
 } from '../../../messaging/schemas/model.js';
+import { firstProblem, plainWords } from '../../../messaging/text/schema-problem.js';
 import { asTyped, invisibleCause } from '../../typed-yaml.js';
 import { asText, specValues } from './spec-values.js';
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { compiled } from '../../../messaging/compiled-schema.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { plainWords } from '../../../messaging/schema-problem.js';
+import { plainWords } from '../../../messaging/text/schema-problem.js';
 import type { EntityReference } from '../store.js';
 
 export type Spec = Readonly<Record<string, unknown>>;

@@ -5,10 +5,10 @@ import type { Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { RequestContext } from '../../cluster/callers/requests.js';
+import { readBarrier, refusalOf } from '../../cluster/callers/requests.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
-import type { RequestContext } from '../../cluster/requests.js';
-import { readBarrier, refusalOf } from '../../cluster/requests.js';
 import {
   type EntityCommand,
   GateCache,

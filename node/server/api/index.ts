@@ -4,8 +4,8 @@
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
-import type { Msg, NatsConnection, Subscription } from '../../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import {
   type ApiBatchAnswer,

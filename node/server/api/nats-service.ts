@@ -3,7 +3,7 @@
  * The API itself does not use service endpoints, because they cannot choose the leader.
  */
 import { randomUUID } from 'node:crypto';
-import type { NatsConnection } from '../../../messaging/connection.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { isServiceInbox, subjectsOf } from '../../../messaging/subjects.js';
 import type { ControllerConfig } from '../config.js';
 

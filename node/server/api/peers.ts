@@ -2,6 +2,7 @@
 import { decode, encode } from '@msgpack/msgpack';
 import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
+import type { PeerVerb } from '../../cluster/transport/index.js';
 import {
   type MembershipAnswer,
   type Probe,
@@ -10,8 +11,7 @@ import {
   type RestoreAsk,
   restoreAskSchema,
   restoreDiscardSchema,
-} from '../../cluster/peer-messages.js';
-import type { PeerVerb } from '../../cluster/transport.js';
+} from '../../cluster/transport/peer-messages.js';
 import { type ClusterPlan, clusterPlanSchema, promiseAskSchema } from '../start/founding.js';
 
 export interface PeerSources {

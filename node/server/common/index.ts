@@ -1,10 +1,10 @@
 /** Things that most parts of a controller use: its configuration, storage and connections, and where it reports. */
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
-import type { NatsConnection } from '../../../messaging/connection.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { NatsTransport } from '../../cluster/nats-transport.js';
+import type { NatsTransport } from '../../cluster/transport/nats-transport.js';
 import type { DirectoryStorage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';

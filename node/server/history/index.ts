@@ -7,9 +7,9 @@
  * written, events wait in memory, up to a bound.
  */
 import { join } from 'node:path';
-import type { Msg, NatsConnection, Subscription } from '../../../messaging/connection.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { eventKeyOf, historyKindOf } from '../../../messaging/history/kinds.js';
+import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { eventSchema, type QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';

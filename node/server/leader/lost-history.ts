@@ -13,7 +13,7 @@ import { comparable, formatPosition, type Position } from '../../../messaging/po
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
-import { createTimeline } from '../../cluster/timeline.js';
+import { createTimeline } from '../../cluster/start/timeline.js';
 import { encodeCommand } from '../../model/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';

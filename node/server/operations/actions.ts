@@ -1,20 +1,20 @@
 /** Actions of workflows on a running leader: see `node/workflows/actions.ts`. */
 import { decode, encode } from '@msgpack/msgpack';
-import type { NatsConnection } from '../../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isUnheard } from '../../../messaging/health/voters.js';
 import type { ModelComparison } from '../../../messaging/model-comparison.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import { softwareVersion } from '../../../messaging/version.js';
+import { propose, refusalOf } from '../../cluster/callers/requests.js';
 import type { Clock } from '../../cluster/clock.js';
-import { type MembershipAnswer, membershipSchema, probeSchema } from '../../cluster/peer-messages.js';
 import type { Replica } from '../../cluster/replica.js';
-import { propose, refusalOf } from '../../cluster/requests.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
-import type { Transport } from '../../cluster/transport.js';
+import type { Transport } from '../../cluster/transport/index.js';
+import { type MembershipAnswer, membershipSchema, probeSchema } from '../../cluster/transport/peer-messages.js';
 import { encodeMembershipContext, isUnderWay, type OperationRecord, raisedGates } from '../../model/index.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { ControllerStorage } from '../../storage/index.js';

@@ -1,10 +1,10 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
-import type { RequestContext } from '../../cluster/requests.js';
-import { readBarrier } from '../../cluster/requests.js';
+import type { RequestContext } from '../../cluster/callers/requests.js';
+import { readBarrier } from '../../cluster/callers/requests.js';
+import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
-import { checkFailed } from '../../workflows/plan.js';
 import { createActions, type WorkflowSources } from './actions.js';
 
 /** The same refusal is told again after this time. */

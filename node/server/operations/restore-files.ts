@@ -10,9 +10,9 @@ import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { Clock } from '../../cluster/clock.js';
-import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../cluster/peer-messages.js';
 import { chunkBytesMax, defaultPace, pullChunks } from '../../cluster/snapshot-transfer.js';
-import type { Transport } from '../../cluster/transport.js';
+import type { Transport } from '../../cluster/transport/index.js';
+import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../cluster/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
 import type {

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
-import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
+import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { type Position, positionSchema, type Timeline, timelineSchema } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import {
@@ -16,7 +16,7 @@ import {
 import { entityTypeOfKind } from '../../../messaging/schemas/model.js';
 import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import { formatDuration } from '../../../messaging/words.js';
+import { formatDuration } from '../../../messaging/text/words.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ChangeRow } from '../../model/store.js';
 import type { Log } from '../log/index.js';

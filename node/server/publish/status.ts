@@ -1,5 +1,6 @@
 /** The status of this controller, built from its parts, and published on change and once a second. */
-import type { NatsConnection } from '../../../messaging/connection.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { lacksOf } from '../../../messaging/nats/security.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { protocolVersion, supportedVersions } from '../../../messaging/protocol.js';
 import type {
@@ -10,7 +11,6 @@ import type {
   ProgressView,
   RaftRole,
 } from '../../../messaging/schemas/status.js';
-import { lacksOf } from '../../../messaging/security.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';

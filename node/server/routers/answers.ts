@@ -1,8 +1,8 @@
 /** Answers that any member gives to routers: to a hello, and to a request for the model or its changes. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseJson } from '../../../messaging/api-client.js';
-import type { Msg, Subscription } from '../../../messaging/connection.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type HelloRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
 import { anyControllerQueue } from '../../../messaging/subjects.js';

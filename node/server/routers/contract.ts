@@ -1,5 +1,5 @@
 /** The interface between a controller and its service for routers. */
-import type { NatsConnection } from '../../../messaging/connection.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';

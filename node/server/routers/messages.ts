@@ -2,8 +2,9 @@
  * Messages of routers: taken within limits, read for some milliseconds at a time, and answered only into the inbox of the
  * router that asked.
  */
-import type { Msg, Subscription } from '../../../messaging/connection.js';
+
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { isOwnInbox, subjectToken } from '../../../messaging/subjects.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';

@@ -5,8 +5,8 @@
  */
 import { parseJson } from '../../../messaging/api-client.js';
 import { compiled } from '../../../messaging/compiled-schema.js';
-import { type Msg, NatsEvents, type Subscription } from '../../../messaging/connection.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';

@@ -2,8 +2,8 @@
 import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
-import { shellWord } from '../../../messaging/shell-word.js';
-import type { MembershipAnswer, Probe } from '../../cluster/peer-messages.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
+import type { MembershipAnswer, Probe } from '../../cluster/transport/peer-messages.js';
 import { unknownDebt } from '../../raft/index.js';
 import type { CommonParts } from '../common/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';

@@ -3,8 +3,8 @@
  * would stay there. After a rolling restart, all controllers of a cluster would then depend on the same server.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NatsConnection } from '../../../messaging/connection.js';
-import { addressOf } from '../../../messaging/server-order.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { addressOf } from '../../../messaging/nats/server-order.js';
 
 export interface HomeServerOptions {
   readonly connections: Readonly<Record<string, NatsConnection>>;

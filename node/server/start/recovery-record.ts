@@ -8,7 +8,7 @@ import { isMoreUpToDate, type KeptByRecovery, keptByRecovery, type RecoveryView 
 import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
 import type { Begun } from '../../storage/index.js';
 import { beginningRecord } from '../../workflows/beginnings.js';
-import type { Requester } from '../../workflows/control.js';
+import type { Requester } from '../../workflows/engine/control.js';
 
 export interface RecoveryRecordSources {
   readonly begun: Begun;

@@ -17,10 +17,10 @@ import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
-import { createTimelineUnasked } from '../../cluster/timeline.js';
-import type { Transport } from '../../cluster/transport.js';
+import { createTimelineUnasked } from '../../cluster/start/timeline.js';
+import type { Transport } from '../../cluster/transport/index.js';
 import type { Begun, DirectoryStorage, RecoverRequest } from '../../storage/index.js';
-import type { Requester } from '../../workflows/control.js';
+import type { Requester } from '../../workflows/engine/control.js';
 import type { Log } from '../log/index.js';
 import type { EventPublisher } from '../publish/events.js';
 import { recoveryRecord } from './recovery-record.js';

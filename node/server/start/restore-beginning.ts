@@ -9,13 +9,13 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { ok } from '../../../messaging/finding.js';
 import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Member } from '../../../messaging/schemas/status.js';
-import { countsInWords } from '../../../messaging/words.js';
-import { createTimelineUnasked } from '../../cluster/timeline.js';
+import { countsInWords } from '../../../messaging/text/words.js';
+import { createTimelineUnasked } from '../../cluster/start/timeline.js';
 import { findKind } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { InitialState, SnapshotFile, Storage } from '../../storage/index.js';
 import { beginningRecord } from '../../workflows/beginnings.js';
-import type { Requester } from '../../workflows/control.js';
+import type { Requester } from '../../workflows/engine/control.js';
 
 /** Reads the whole file and changes nothing. @throws QuorateError `snapshot-invalid` or `newer-schema` */
 export async function inspectForRestore(storage: Storage, path: string): Promise<SnapshotFile> {

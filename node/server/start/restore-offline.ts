@@ -6,9 +6,9 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
-import { decideStart } from '../../cluster/decide-start.js';
+import { decideStart } from '../../cluster/start/decide-start.js';
 import {
   contentsOf,
   type DirectoryFacts,
@@ -18,7 +18,7 @@ import {
   type SnapshotFile,
 } from '../../storage/index.js';
 import { inspectSnapshot } from '../../storage/snapshots/inspect.js';
-import type { Requester } from '../../workflows/control.js';
+import type { Requester } from '../../workflows/engine/control.js';
 import { listenForOthers } from './beginnings.js';
 import { refuseUnusable, stateFromFile } from './restore-beginning.js';
 

@@ -7,8 +7,8 @@
  * depends on how fast anybody answers: a controller that hangs is silent, but not absent.
  */
 import { createApiClient } from '../../../messaging/api-client.js';
-import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { isOwnInbox, type Subjects, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';

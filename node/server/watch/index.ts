@@ -2,7 +2,7 @@
  * Everything that a controller watches besides its log: the statuses of the other controllers, its disk, its connections,
  * and other clusters of the same name. Findings become alarms in its status.
  */
-import { type NatsConnection, openConnection } from '../../../messaging/connection.js';
+import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { CommonParts } from '../common/index.js';
 import { Alarms } from '../publish/alarms.js';

@@ -5,9 +5,9 @@
  */
 import type { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
-import { writeWhenRoom } from '../../cluster/full-disk.js';
+import { writeWhenRoom } from '../../cluster/disk/full-disk.js';
 import type { Member } from '../../cluster/member.js';
 import type { RaftStore, Storage } from '../../storage/index.js';
 import type { Log } from '../log/index.js';

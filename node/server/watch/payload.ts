@@ -2,8 +2,8 @@
  * Checks whether NATS carries messages as large as controllers send. With a lower limit, events, entries and snapshots get
  * lost, although no single message ends a process. The alarm makes this visible before it causes harm.
  */
-import type { NatsConnection } from '../../../messaging/connection.js';
-import { maxPayloadNeededBytes } from '../../../messaging/nats-needs.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';

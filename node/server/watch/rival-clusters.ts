@@ -8,7 +8,7 @@
  * for as long as any of its members is heard, so that an election in it changes nothing.
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Alarms } from '../publish/alarms.js';
 

@@ -1,7 +1,7 @@
 /** The last status of every controller with this cluster's name, itself included. */
 import { parseJson } from '../../../messaging/api-client.js';
-import type { NatsConnection, Subscription } from '../../../messaging/connection.js';
 import { type ClusterFacts, heard } from '../../../messaging/health/members.js';
+import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';

@@ -21,7 +21,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import { unknownDebt } from '../../raft/past.js';
 import { stagingFolderName } from '../exchange/install.js';
 import { readModel } from '../model/check-model.js';

@@ -25,7 +25,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
-import { shellWord } from '../../../messaging/shell-word.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
 import { stagingFolderName } from '../exchange/install.js';
 import { syncFolder } from './files.js';
 import type { DirectoryFacts } from './inspect.js';

@@ -3,7 +3,7 @@
  * model.
  */
 import { entitySchema } from '../../../messaging/schemas/model.js';
-import { countsInWords } from '../../../messaging/words.js';
+import { countsInWords } from '../../../messaging/text/words.js';
 import { openReadOnly, tableNames } from '../database.js';
 
 /** Rows that are named one by one. */

@@ -3,9 +3,9 @@
  * because it will serve with them.
  */
 
-import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats-needs.js';
+import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
 import { agreeVersion } from '../../../messaging/protocol.js';
-import { plural } from '../../../messaging/words.js';
+import { plural } from '../../../messaging/text/words.js';
 import { gatesBeyond } from '../../model/index.js';
 import type { Facts, Probe } from '../facts.js';
 import { isMemberNow } from '../facts.js';

@@ -1,6 +1,6 @@
 /** A check is one named question that a workflow asks before it changes anything. Pure: it turns facts into a finding. */
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
-import { plural } from '../../../messaging/words.js';
+import { plural } from '../../../messaging/text/words.js';
 import type { Facts } from '../facts.js';
 
 export interface Check {

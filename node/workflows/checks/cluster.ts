@@ -1,5 +1,5 @@
 /** Checks of the present cluster, before every change of membership or leadership. */
-import { plural } from '../../../messaging/words.js';
+import { plural } from '../../../messaging/text/words.js';
 import { heardNow, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';

@@ -1,6 +1,6 @@
 /** Checks of a member that is to be removed, or to lead. */
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
-import { formatCount, plural } from '../../../messaging/words.js';
+import { formatCount, plural } from '../../../messaging/text/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
   bestSuccessor,

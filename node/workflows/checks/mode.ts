@@ -1,6 +1,6 @@
 /** Checks before a standalone controller becomes the first member of a cluster, and before the way back. */
 import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
-import { plural } from '../../../messaging/words.js';
+import { plural } from '../../../messaging/text/words.js';
 import { type Facts, type ModeFacts, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
 

@@ -1,6 +1,6 @@
 /** Answers every hello at once, in a thread of its own: also while the thread that asked stands still. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { openConnection } from '../../../messaging/connection.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { clusterName } from './fake-cluster.js';
 

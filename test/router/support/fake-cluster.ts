@@ -4,9 +4,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import { parseJson } from '../../../messaging/api-client.js';
-import type { NatsConnection } from '../../../messaging/connection.js';
-import { openConnection } from '../../../messaging/connection.js';
 import type { Endpoint, EndpointList } from '../../../messaging/index.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
 import { protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind, type ModelChange } from '../../../messaging/schemas/model.js';

@@ -3,8 +3,8 @@
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { createApiClient } from '../../../../messaging/api-client.js';
-import { openConnection } from '../../../../messaging/connection.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { openConnection } from '../../../../messaging/nats/connection.js';
 import {
   type Deployment,
   type ManagedRole,

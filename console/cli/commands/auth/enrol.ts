@@ -1,6 +1,6 @@
 /** `quorate auth enrol` and `quorate auth serve`: routers enrol with a key that they make themselves. */
 import { readFileSync } from 'node:fs';
-import { createKeyPair } from '../../../../messaging/nkeys.js';
+import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { serversOf, withEnrolment } from '../../../auth/deployment.js';
 import { runRegistrar } from '../../../auth/registrar.js';
 import { reload } from '../../../auth/reload.js';

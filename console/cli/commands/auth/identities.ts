@@ -1,7 +1,7 @@
 /** `quorate auth add|revoke|rotate|list`: the identities that may connect. */
 import { QuorateError } from '../../../../messaging/errors.js';
-import { isPublicUserKey } from '../../../../messaging/nkeys.js';
-import { type OperatorAccess, operatorAccesses } from '../../../../messaging/permissions.js';
+import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
+import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
 import { type Identity, withIdentity, withKey, withoutIdentity, withoutOldKey } from '../../../auth/deployment.js';
 import { markRevoked } from '../../../auth/model-mark.js';
 import { setting } from '../../config/common.js';

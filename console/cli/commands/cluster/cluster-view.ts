@@ -1,6 +1,5 @@
 /** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { NatsConnection } from '../../../../messaging/connection.js';
 import { type Health, judgeHealth } from '../../../../messaging/health/judge.js';
 import {
   type ClusterFacts,
@@ -9,6 +8,7 @@ import {
   type MemberRow,
   membersOf,
 } from '../../../../messaging/health/members.js';
+import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 

@@ -11,7 +11,7 @@ import { defineCommand } from '../command.js';
 import { findingLines } from '../operations/operation-flow.js';
 import { noSuchDirectory } from './reset.js';
 
-const loadTable = () => import('../../../../node/cluster/decide-start.js');
+const loadTable = () => import('../../../../node/cluster/start/decide-start.js');
 type StartOutcome = ReturnType<Awaited<ReturnType<typeof loadTable>>['decideStart']>;
 
 export const doctorCommand = defineCommand({

@@ -2,7 +2,7 @@
 import { basename, resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { shellWord } from '../../../../messaging/shell-word.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { dataDirectorySetting, setting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';

@@ -1,5 +1,5 @@
 /** `quorate demo`: runs a whole cluster on this machine until the command ends. */
-import { shellWord } from '../../../../messaging/shell-word.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { setting } from '../../config/common.js';
 import { integer, onOff, path, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';

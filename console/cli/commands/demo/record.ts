@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { shellWord } from '../../../../messaging/shell-word.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { userFolder } from '../../../user-folders.js';
 import { commandLineOf, isAlive } from './processes.js';
 

@@ -2,9 +2,9 @@
 
 import { userInfo } from 'node:os';
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { NatsConnection } from '../../../../messaging/connection.js';
 import { toIdentifier } from '../../../../messaging/identifiers.js';
-import { shellWord } from '../../../../messaging/shell-word.js';
+import type { NatsConnection } from '../../../../messaging/nats/connection.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { showConsole, type themes } from '../console.js';
@@ -98,7 +98,7 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
   const starting = startServer(plan);
   // Load these modules while the processes start.
   const [{ openConnection }, { createApiClient }] = await Promise.all([
-    import('../../../../messaging/connection.js'),
+    import('../../../../messaging/nats/connection.js'),
     import('../../../../messaging/api-client.js'),
   ]);
   const nats = await starting;

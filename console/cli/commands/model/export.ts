@@ -2,7 +2,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { reasonOf } from '../../../../messaging/text-file.js';
+import { reasonOf } from '../../../../messaging/text/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../../../exchange/export-file.js';
 import { readModel } from '../../../exchange/read-model.js';

@@ -1,8 +1,8 @@
 /** `quorate router`: runs the reference router. */
 import { mkdirSync } from 'node:fs';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { logLevels, logLine } from '../../../../messaging/log-line.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
+import { logLevels, logLine } from '../../../../messaging/text/log-line.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import {
   connectionSettings,

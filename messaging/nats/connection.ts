@@ -1,0 +1,284 @@
+/**
+ * The connection to NATS. Only this module and its helpers beside it know the client library. The connection reconnects for ever,
+ * notices a dead server within two seconds, and turns the library's errors into QuorateErrors.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  connect,
+  credsAuthenticator,
+  type FirstConnectFn,
+  type NatsConnection,
+  type ConnectionOptions as NatsOptions,
+  nkeyAuthenticator,
+  type Status,
+} from 'nats';
+import { QuorateError } from '../errors.js';
+import { readCreds, readSeed, tlsMaterial } from './credential-files.js';
+import { natsFailureOf } from './failure.js';
+import { inOrder, ownFirst } from './server-order.js';
+import { watchOver } from './watchdog.js';
+
+export type { Msg, NatsConnection, Subscription } from 'nats';
+export { headers as natsHeaders } from 'nats';
+
+/** Types of what `connection.status()` reports. */
+export const NatsEvents = {
+  Disconnect: 'disconnect',
+  Reconnect: 'reconnect',
+  Update: 'update',
+  LDM: 'ldm',
+  Error: 'error',
+} as const satisfies Readonly<Record<string, Status['type']>>;
+export type NatsEvents = (typeof NatsEvents)[keyof typeof NatsEvents];
+
+export interface ConnectionOptions {
+  /** `nats://host:port`, `tls://host:port` or `host:port`. */
+  readonly servers: readonly string[];
+  /** Shown by the NATS server in its list of connections. */
+  readonly name: string;
+  readonly user?: string;
+  readonly password?: string;
+  readonly token?: string;
+  /** File that holds an NKey seed; read anew at each attempt to connect, so that a new key needs no restart. */
+  readonly nkeySeedFile?: string;
+  /** File made by `nsc`, holding a JWT and a seed. */
+  readonly credsFile?: string;
+  readonly tls?: { readonly caFile?: string; readonly certFile?: string; readonly keyFile?: string };
+  readonly connectTimeoutMs?: number;
+  /** Prefers servers on this machine, then the others in the order given, instead of a random order. */
+  readonly inOrder?: boolean;
+  /**
+   * Keep trying until a server answers, instead of failing at the first attempt. Once connected, also keep trying when the
+   * credentials are refused: the server may accept them again.
+   */
+  readonly waitForServer?: boolean;
+  /** Time to keep trying for the first connection, instead of failing at the first attempt. */
+  readonly waitMs?: number;
+  /**
+   * Interval of the round trips that prove the connection. Without an answer within a second, the client reconnects. Default
+   * 1,000.
+   */
+  readonly provenEveryMs?: number;
+  /** A longer wait for these answers, up to 8 s, where the server may be busy. Asked whenever an answer is late. */
+  readonly patienceMs?: () => number;
+  /** The connection does not hear its own messages. Then the server also says when nobody else does. */
+  readonly noEcho?: boolean;
+  /** Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS. */
+  readonly inbox?: string;
+}
+
+/** Default of {@link ConnectionOptions.provenEveryMs}. */
+const provenEveryMs = 1_000;
+const reconnectWaitMs = 100;
+const reconnectJitterMs = 100;
+/** Wait after refused credentials, which the server will hardly accept a moment later. */
+const refusedWaitMs = 2_000;
+/** Refusals in a row that end the first attempt to connect. */
+const refusalsMax = 2;
+
+/** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
+export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
+  try {
+    const connection = await connectAs(options);
+    void watchOver(connection, options.provenEveryMs ?? provenEveryMs, options.patienceMs);
+    return connection;
+  } catch (error) {
+    throw asConnectionError(error, options.servers);
+  }
+}
+
+function connectAs(options: ConnectionOptions): Promise<NatsConnection> {
+  if (options.waitForServer === true) return connectForEver(options);
+  return options.waitMs === undefined ? connect(toNatsOptions(options)) : connectWithin(options, options.waitMs);
+}
+
+async function connectWithin(options: ConnectionOptions, waitMs: number): Promise<NatsConnection> {
+  const natsOptions = toNatsOptions(options);
+  const goesOn = untilRefused();
+  // Attempts that begin later than this could not finish in time.
+  const lastAttemptAt = performance.now() + waitMs * 0.95;
+  let isConnected = false;
+  let attempts = 0;
+  let reason: Error | undefined;
+  // The library tells `waitOnFirstConnect` of each failed attempt, unless the host name was not found. So a second attempt
+  // without any reason for the first one means that.
+  const unexplained = (): Error => new Error(attempts > 1 ? 'its host name is not found' : 'no answer in time');
+  const connecting = connect({
+    ...natsOptions,
+    // Share the time among the servers, so that one that hangs leaves time for the others.
+    timeout: Math.min(natsOptions.timeout ?? waitMs, Math.ceil(waitMs / options.servers.length)),
+    waitOnFirstConnect: (failure) => {
+      reason = failure.error;
+      return performance.now() < lastAttemptAt && goesOn(failure);
+    },
+    reconnectDelayHandler: () => {
+      attempts += 1;
+      // Only an error ends the attempts for a host name that is not found.
+      if (!isConnected && performance.now() > lastAttemptAt) throw unexplained();
+      return reconnectWaitMs + Math.random() * reconnectJitterMs;
+    },
+  });
+  const timer = new AbortController();
+  const late = sleep(waitMs, null, { signal: timer.signal }).catch(() => null);
+  try {
+    const connection = await Promise.race([connecting, late]);
+    isConnected = connection !== null;
+    if (connection !== null) return connection;
+  } catch (error) {
+    throw reason ?? error;
+  } finally {
+    timer.abort();
+  }
+  connecting.then(
+    (connection) => connection.close(),
+    () => undefined,
+  );
+  throw reason ?? unexplained();
+}
+
+/**
+ * Refused credentials end the first attempt to connect. After that the attempts go on, because an operator may be replacing a
+ * key.
+ */
+async function connectForEver(options: ConnectionOptions): Promise<NatsConnection> {
+  let isRefused = false;
+  const connection = await connect({
+    ...toNatsOptions(options),
+    waitOnFirstConnect: untilRefused(),
+    ignoreAuthErrorAbort: true,
+    reconnectDelayHandler: () => (isRefused ? refusedWaitMs : reconnectWaitMs) + Math.random() * reconnectJitterMs,
+  });
+  void (async () => {
+    for await (const status of connection.status()) {
+      if (status.type === NatsEvents.Reconnect) isRefused = false;
+      else if (status.type === NatsEvents.Error) isRefused = natsFailureOf(status.error) === 'unknown-credentials';
+    }
+  })();
+  return connection;
+}
+
+/** Gives up after several refusals in a row, because one server of several may not have the newest list of keys yet. */
+function untilRefused(): FirstConnectFn {
+  let refusals = 0;
+  return ({ error }) => {
+    refusals = natsFailureOf(error) === 'unknown-credentials' ? refusals + 1 : 0;
+    return refusals < refusalsMax;
+  };
+}
+
+export function toNatsOptions(options: ConnectionOptions): NatsOptions {
+  const tls = options.tls ?? (options.servers.some(asksForTls) ? {} : undefined);
+  const servers = options.inOrder === true ? ownFirst(options.servers) : options.servers;
+  return {
+    servers: [...servers],
+    ...(options.inOrder === true ? { noRandomize: true, reconnectToServer: inOrder(servers) } : {}),
+    name: options.name,
+    user: options.user,
+    pass: options.password,
+    token: options.token,
+    authenticator: authenticatorOf(options),
+    tls: tls === undefined ? undefined : tlsOptions(tls),
+    timeout: options.connectTimeoutMs ?? 5_000,
+    maxReconnectAttempts: -1,
+    noEcho: options.noEcho === true,
+    reconnectTimeWait: reconnectWaitMs,
+    reconnectJitter: reconnectJitterMs,
+    reconnectJitterTLS: reconnectJitterMs,
+    // Without this, the library creates two errors for each request to record their stacks: a quarter of the request's cost.
+    noAsyncTraces: true,
+    ...(options.inbox === undefined ? {} : { inboxPrefix: options.inbox }),
+  };
+}
+
+/** The library calls this at each attempt to connect, so renewed files are used. */
+function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<NatsOptions['tls']> {
+  const now = tlsMaterial(files);
+  return {
+    get ca() {
+      return now().ca;
+    },
+    get cert() {
+      return now().cert;
+    },
+    get key() {
+      return now().key;
+    },
+  };
+}
+
+/**
+ * The library ignores the scheme and would accept a server without TLS. One `tls://` address therefore requires TLS of all
+ * servers.
+ */
+function asksForTls(server: string): boolean {
+  return server.startsWith('tls://');
+}
+
+function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator'] {
+  if (options.credsFile !== undefined)
+    return credsAuthenticator(new TextEncoder().encode(readCreds(options.credsFile)));
+  if (options.nkeySeedFile !== undefined) {
+    return seedAuthenticator(options.nkeySeedFile);
+  }
+  return undefined;
+}
+
+/** @throws QuorateError `invalid-config` where there is no seed in the file now. */
+function seedAuthenticator(path: string): NatsOptions['authenticator'] {
+  const read = (): ReturnType<typeof nkeyAuthenticator> => nkeyAuthenticator(new TextEncoder().encode(readSeed(path)));
+  let last = read();
+  return (nonce) => {
+    try {
+      last = read();
+    } catch {
+      // The seed file is missing or being replaced: go on with the last seed that was read.
+    }
+    return last(nonce);
+  };
+}
+
+export function asConnectionError(error: unknown, servers: readonly string[]): QuorateError {
+  if (error instanceof QuorateError) return error;
+  const where = servers.join(', ');
+  const reason = error instanceof Error ? error.message : String(error);
+  const failure = natsFailureOf(error);
+  if (failure === 'unknown-credentials' || failure === 'not-permitted')
+    return new QuorateError('nats-refused', `the NATS server at ${where} refused the connection: ${reason}`, {
+      cause: error,
+    });
+  if (error instanceof Error && 'code' in error && strangersCodes.has(String(error.code)))
+    return new QuorateError(
+      'nats-unreachable',
+      `the certificate of the NATS server at ${where} is not signed by a trusted authority`,
+      { remedy: 'Give the certificate of the authority that signed it with --tls-ca.', cause: error },
+    );
+  return new QuorateError('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
+}
+
+/** Codes of TLS errors that mean: the server's certificate comes from an authority that is not trusted here. */
+const strangersCodes: ReadonlySet<string> = new Set([
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+]);
+
+/** Turns an error of the client library into a QuorateError for the caller of a request. */
+export function asRequestError(error: unknown, what: string): QuorateError {
+  if (error instanceof QuorateError) return error;
+  switch (natsFailureOf(error)) {
+    case 'no-responders':
+      return new QuorateError('no-responders', `nobody answered ${what}`, { cause: error });
+    case 'timeout':
+      return new QuorateError('timeout', `no answer to ${what} came in time`, { cause: error });
+    case 'too-large':
+      return new QuorateError('too-large', `${what} is larger than the NATS server accepts`, { cause: error });
+    case 'not-permitted':
+      return new QuorateError('nats-refused', `the credentials do not allow ${what}`, { cause: error });
+    default: {
+      const reason = error instanceof Error ? error.message : String(error);
+      return new QuorateError('nats-unreachable', `${what} could not be sent: ${reason}`, { cause: error });
+    }
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Reads seeds, creds files and certificates. They are checked before connecting, because a damaged file would otherwise look like
+ * a server that refuses. Certificates are read at each attempt to connect, so renewed ones need no restart.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { QuorateError } from '../errors.js';
+import { readTextFile } from '../text/text-file.js';
+import { publicKeyOf } from './nkeys.js';
+
+export interface TlsFiles {
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+}
+
+/** Contents of the PEM files for TLS. */
+export interface TlsMaterial {
+  readonly ca: string | undefined;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+}
+
+/** @throws QuorateError `invalid-config` where there is no seed in the file now. */
+export function readSeed(path: string): string {
+  const seed = readTextFile(path, { what: 'the credentials file' }).trim();
+  if (publicKeyOf(seed) !== null) return seed;
+  throw new QuorateError('invalid-config', `there is no NKey seed in ${path}`, {
+    remedy: 'Give a file that contains only the seed: one line that begins with SU.',
+  });
+}
+
+/** @throws QuorateError `invalid-config` where the file does not hold a JWT and a seed, each between its markers. */
+export function readCreds(path: string): string {
+  const text = readTextFile(path, { what: 'the credentials file' });
+  const parts = [...text.matchAll(/^\s*-{3,}BEGIN [^\n]*-{3,}\s*\n\s*(\S+)\s*\n\s*-{3,}END [^\n]*-{3,}/gm)];
+  const [jwt, seed] = parts.map(([, inside = '']) => inside);
+  if (jwt?.startsWith('eyJ') === true && seed !== undefined && publicKeyOf(seed) !== null)
+    return `-----BEGIN NATS USER JWT-----\n${jwt}\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`;
+  throw new QuorateError('invalid-config', `${path} is not a creds file: it must contain a JWT and then a seed`, {
+    remedy: 'Use a file from `nsc generate creds`. For a file with only a seed, use --nkey-seed-file.',
+  });
+}
+
+/**
+ * Returns a function that reads the files again. @throws QuorateError `invalid-config` where a file does not hold what it should.
+ */
+export function tlsMaterial(files: TlsFiles): () => TlsMaterial {
+  let last = readTls(files);
+  check(last, files);
+  return () => {
+    try {
+      const now = readTls(files);
+      const isSame = now.ca === last.ca && now.cert === last.cert && now.key === last.key;
+      if (!isSame) check(now, files);
+      last = now;
+    } catch {
+      // The files are being replaced: the last good ones stay in use until then.
+    }
+    return last;
+  };
+}
+
+function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsMaterial {
+  const read = (file: string | undefined): string | undefined => (file === undefined ? undefined : readPem(file));
+  return { ca: read(caFile), cert: read(certFile), key: read(keyFile) };
+}
+
+function check({ ca, cert, key }: TlsMaterial, { caFile = '', certFile = '', keyFile = '' }: TlsFiles): void {
+  if (ca !== undefined) refuseOthersThanAuthorities(ca, caFile);
+  const [own] = cert === undefined ? [] : certificatesIn(cert, certFile);
+  if (key !== undefined && own !== undefined) refuseForeignKey(own, key, certFile, keyFile);
+}
+
+/** Windows also stores certificates in binary form under the same file endings, so explain how to convert them. */
+function readPem(path: string): string {
+  try {
+    return readTextFile(path);
+  } catch (error) {
+    if (!(error instanceof QuorateError) || !isBinaryCertificate(path)) throw error;
+    throw new QuorateError('invalid-config', `${path} is a binary certificate (DER), but PEM is needed`, {
+      remedy: `Convert it: openssl x509 -inform der -in ${path} -out ${path}.pem`,
+    });
+  }
+}
+
+function isBinaryCertificate(path: string): boolean {
+  try {
+    return new X509Certificate(readFileSync(path)).subject !== '';
+  } catch {
+    return false;
+  }
+}
+
+function certificatesIn(text: string, path: string): readonly X509Certificate[] {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
+  const what = /-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text) ? 'a private key, not a certificate' : 'no certificate';
+  if (blocks.length === 0)
+    throw new QuorateError('invalid-config', `${path} holds ${what}`, {
+      remedy: 'Give the file with the lines BEGIN CERTIFICATE and END CERTIFICATE.',
+    });
+  return blocks.map((block) => {
+    try {
+      return new X509Certificate(block);
+    } catch (error) {
+      throw new QuorateError('invalid-config', `a certificate in ${path} is damaged or cut off`, {
+        remedy: 'Copy the file again.',
+        cause: error,
+      });
+    }
+  });
+}
+
+function refuseOthersThanAuthorities(text: string, path: string): void {
+  const all = certificatesIn(text, path);
+  if (all.some((each) => each.ca || each.checkIssued(each))) return;
+  const name = /CN=([^\n]+)/.exec(all[0]?.subject ?? '')?.[1] ?? 'a server';
+  throw new QuorateError('invalid-config', `${path} is the certificate of ${name}, not of a certificate authority`, {
+    remedy: 'Give the certificate of the authority: `quorate auth init` writes it to ca.pem.',
+  });
+}
+
+function refuseForeignKey(certificate: X509Certificate, key: string, certFile: string, keyFile: string): void {
+  let isOurs: boolean;
+  try {
+    isOurs = certificate.checkPrivateKey(createPrivateKey(key));
+  } catch (error) {
+    throw new QuorateError('invalid-config', `${keyFile} contains no private key, or one with a password`, {
+      remedy: 'Give the file with the line BEGIN PRIVATE KEY, without a password.',
+      cause: error,
+    });
+  }
+  if (isOurs) return;
+  throw new QuorateError('invalid-config', `the key in ${keyFile} does not match the certificate in ${certFile}`, {
+    remedy: 'Give a key and a certificate that were created together.',
+  });
+}

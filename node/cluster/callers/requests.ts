@@ -1,0 +1,32 @@
+/** Proposals and reads of a replica, as promises. */
+import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { type Command, encodeCommand } from '../../model/index.js';
+import type { AppliedEntry, Replica } from '../replica.js';
+
+/** The id and the sender of a request. */
+export interface RequestContext {
+  readonly requestId: string;
+  /** Name of the sender, which the NATS permissions bind to the subject. */
+  readonly from: string;
+  /** The client's own description of where it runs. */
+  readonly origin: string | null;
+}
+
+export function propose(replica: Replica, command: Command): Promise<AppliedEntry> {
+  return new Promise((resolve, reject) => {
+    replica.propose(encodeCommand(command), (result) => (result.ok ? resolve(result.entry) : reject(result.error)));
+  });
+}
+
+export function readBarrier(replica: Replica): Promise<void> {
+  return new Promise((resolve, reject) => {
+    replica.read((refusal) => (refusal === null ? resolve() : reject(refusal)));
+  });
+}
+
+/** The reason why a committed command changed nothing. */
+export function refusalOf(outcome: AppliedEntry['outcome']): QuorateError {
+  if (outcome.type !== 'refused') return new QuorateError('internal', `the command came out as ${outcome.type}`);
+  const code = isErrorCode(outcome.code) ? outcome.code : 'internal';
+  return new QuorateError(code, outcome.message);
+}

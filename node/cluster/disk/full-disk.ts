@@ -1,0 +1,217 @@
+/**
+ * Handles a full disk on a member. It keeps the writes that failed (`HeldWrites`), tells the core that the member can
+ * promise nothing (`Writable`), and tries again at growing intervals until there is room. If the model's gathered
+ * transaction could not be written, the model falls back behind the applied index. The member then applies the missing
+ * entries from the log again, so that reads are served, and retries the transaction in the same way. docs/storage.md
+ * describes the effect on a cluster.
+ */
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Index, RaftStatus, Ready, Writable } from '../../raft/index.js';
+import type { Clock } from '../clock.js';
+import { HeldWrites } from './held-writes.js';
+
+export interface FullDiskHooks {
+  readonly clock: Clock;
+  /**
+   * Stores the contents of a Ready, acknowledges them to the core and sends the messages that depend on them. Rejects with
+   * `storage-full`.
+   */
+  store(ready: Ready): Promise<void>;
+  /** Present index of the model. */
+  modelIndex(): Index;
+  /** Index of the last committed entry from the core. */
+  committedIndex(): Index;
+  /** Applies committed entries from the log, up to this index. May throw `storage-full`. */
+  replay(through: Index): void;
+  /** Commits the changes gathered in the model. May throw `storage-full`. */
+  commitModel(): void;
+  /** Called when the log or the model becomes writable, or stops being so. */
+  writable(writable: Writable): void;
+  /** Called when the disk is full, or has room again. */
+  changed(full: boolean): void;
+  /** Called after another failed attempt; `number` counts them. */
+  failedAgain(number: number): void;
+  /** Called with any error other than a full disk. */
+  failed(error: unknown): void;
+}
+
+const retryFirstMs = 50;
+const retryLastMs = 2_000;
+/** Entries that the model gathers while it cannot be written: fewer than its store would write by itself. */
+const gatheredMax = 1_000;
+
+export class FullDisk {
+  readonly #hooks: FullDiskHooks;
+  #held: HeldWrites | undefined;
+  /** Writes that are being tried again; later ones are held behind them. */
+  #storing: HeldWrites | undefined;
+  /** Index of the model on disk, while it cannot be written. */
+  #modelFloor: Index | undefined;
+  #attempts = 0;
+  #told: Writable = { log: true, model: true };
+  #cancel: (() => void) | undefined;
+
+  constructor(hooks: FullDiskHooks) {
+    this.#hooks = hooks;
+  }
+
+  get isFull(): boolean {
+    return this.isLogFull || this.isModelFull;
+  }
+
+  /** Whether the log cannot be written. */
+  get isLogFull(): boolean {
+    return this.#held !== undefined || this.#storing !== undefined;
+  }
+
+  get isModelFull(): boolean {
+    return this.#modelFloor !== undefined;
+  }
+
+  /** The highest index that the model can reach now. Later entries wait for room on the disk. */
+  get reach(): Index {
+    const inLog = this.isLogFull ? this.#hooks.committedIndex() : Number.POSITIVE_INFINITY;
+    const inModel = this.#modelFloor === undefined ? Number.POSITIVE_INFINITY : this.#modelFloor + gatheredMax;
+    return Math.min(inLog, inModel);
+  }
+
+  /** Holds a Ready that could not be stored, or that comes after one. */
+  hold(ready: Ready): void {
+    if (this.#held === undefined) this.#held = new HeldWrites(ready);
+    else this.#held.add(ready);
+    this.#begin();
+  }
+
+  /** The model could not be written and has lost its gathered changes. */
+  modelFellBack(): void {
+    this.#modelFloor = this.#hooks.modelIndex();
+    this.#gather();
+    this.#begin();
+  }
+
+  /** Applies entries committed meanwhile, as far as the model may gather changes. */
+  gather(): void {
+    if (this.#modelFloor !== undefined) this.#gather();
+  }
+
+  /** A snapshot has replaced the model. */
+  modelReplaced(): void {
+    this.#modelFloor = undefined;
+    this.#tell();
+  }
+
+  stop(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+  }
+
+  #begin(): void {
+    this.#tell();
+    if (this.#cancel !== undefined) return;
+    this.#attempts = 0;
+    this.#schedule();
+  }
+
+  #tell(): void {
+    const writable = { log: !this.isLogFull, model: !this.isModelFull };
+    const before = this.#told;
+    if (writable.log === before.log && writable.model === before.model) return;
+    this.#told = writable;
+    this.#hooks.writable(writable);
+    const wasFull = !before.log || !before.model;
+    if (this.isFull !== wasFull) this.#hooks.changed(this.isFull);
+  }
+
+  #schedule(): void {
+    const waitMs = Math.min(retryLastMs, retryFirstMs * 2 ** Math.min(this.#attempts, 10));
+    this.#cancel = this.#hooks.clock.after(waitMs, () => void this.#attempt());
+  }
+
+  async #attempt(): Promise<void> {
+    this.#attempts += 1;
+    try {
+      await this.#storeHeld();
+      this.#writeModel();
+    } catch (error) {
+      if (!isStorageFull(error)) return this.#hooks.failed(error);
+    }
+    if (this.#cancel === undefined) return;
+    if (this.isFull) this.#schedule();
+    else this.#cancel = undefined;
+    this.#tell();
+    if (this.isFull) this.#hooks.failedAgain(this.#attempts);
+  }
+
+  async #storeHeld(): Promise<void> {
+    while (this.#held !== undefined) {
+      const storing = this.#held;
+      this.#storing = storing;
+      this.#held = undefined;
+      try {
+        await this.#hooks.store(storing.ready());
+      } catch (error) {
+        const later = this.#held as HeldWrites | undefined;
+        if (later !== undefined) storing.add(later.ready());
+        this.#held = storing;
+        throw error;
+      } finally {
+        this.#storing = undefined;
+      }
+    }
+  }
+
+  #writeModel(): void {
+    const { committedIndex, commitModel, modelIndex } = this.#hooks;
+    while (this.#modelFloor !== undefined) {
+      this.#gather();
+      try {
+        commitModel();
+      } catch (error) {
+        if (isStorageFull(error)) this.#gather();
+        throw error;
+      }
+      this.#modelFloor = modelIndex() < committedIndex() ? modelIndex() : undefined;
+    }
+  }
+
+  #gather(): void {
+    const floor = this.#modelFloor ?? 0;
+    try {
+      this.#hooks.replay(Math.min(this.#hooks.committedIndex(), floor + gatheredMax));
+    } catch (error) {
+      // Even the memory for these entries is missing, so reads that need them wait for the next attempt.
+      if (!isStorageFull(error)) throw error;
+    }
+  }
+}
+
+/**
+ * The error for refused or waiting writes: either this member's disk is full, or too many disks are full for a quorum. In
+ * the second case it is `lasting`: asking again at once is useless.
+ */
+export function storageFull({ quorumHasRoom, progress }: RaftStatus, write: 'refused' | 'waiting'): QuorateError {
+  if (quorumHasRoom) return new QuorateError('storage-full');
+  const full = progress.flatMap(({ id, full }) => (full ? [id] : []));
+  const whose = full.length === 1 ? `The disk of ${full[0]} is full` : `The disks of ${full.join(', ')} are full`;
+  const what =
+    write === 'refused'
+      ? 'nothing was written'
+      : 'the write waits until there is free space, unless a new leader drops it';
+  return new QuorateError('storage-full', `${whose}, and too few voters can store entries: ${what}.`, {
+    details: { full, lasting: true },
+  });
+}
+
+export function isStorageFull(error: unknown): boolean {
+  return error instanceof QuorateError && error.code === 'storage-full';
+}
+
+/** Writes now, or as soon as the disk has room. For records that a restarted controller would learn again. */
+export function writeWhenRoom(clock: Clock, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!isStorageFull(error)) throw error;
+    clock.after(retryLastMs, () => writeWhenRoom(clock, write));
+  }
+}

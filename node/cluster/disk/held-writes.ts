@@ -1,0 +1,69 @@
+/**
+ * Collects the writes that failed on a full disk into one, until there is room. The core goes on meanwhile (see `Writable`)
+ * and adds to it: new terms, and answers that may be sent only after the write.
+ */
+import type { Entry, HardState, Index, Message, Ready, SnapshotMeta } from '../../raft/index.js';
+
+/** Bound on held answers. The oldest are dropped first, as if the network had lost them. */
+const messagesMax = 1_000;
+
+export class HeldWrites {
+  #last: Ready;
+  #entries: readonly Entry[];
+  #hardState: HardState | undefined;
+  #snapshot: SnapshotMeta | undefined;
+  #debt: Ready['debt'];
+  #pasts: Ready['pasts'];
+  #messages: readonly Message[];
+
+  constructor(first: Ready) {
+    this.#last = first;
+    this.#entries = first.entries;
+    this.#hardState = first.hardState;
+    this.#snapshot = first.snapshot;
+    this.#debt = first.debt;
+    this.#pasts = first.pasts;
+    this.#messages = first.messagesAfterPersist;
+  }
+
+  /** Adds the writes of the next Ready, which follow or replace the ones held here. */
+  add(ready: Ready): void {
+    this.#last = ready;
+    const [first] = ready.entries;
+    if (first !== undefined) {
+      this.#entries = [...this.#entries.filter(({ index }) => index < first.index), ...ready.entries];
+      this.#messages = this.#messages.filter((message) => !acknowledges(message, first.index));
+    }
+    this.#hardState = ready.hardState ?? this.#hardState;
+    this.#snapshot = ready.snapshot ?? this.#snapshot;
+    this.#debt = ready.debt === undefined ? this.#debt : ready.debt;
+    this.#pasts = ready.pasts ?? this.#pasts;
+    this.#messages = [...this.#messages, ...ready.messagesAfterPersist].slice(-messagesMax);
+  }
+
+  /** Returns one Ready, to be stored and acknowledged like any other. Its committed entries were applied when they were held. */
+  ready(): Ready {
+    return {
+      ...this.#last,
+      entries: this.#entries,
+      hardState: this.#hardState,
+      snapshot: this.#snapshot,
+      debt: this.#debt,
+      pasts: this.#pasts,
+      mustSync: true,
+      messages: [],
+      messagesAfterPersist: this.#messages,
+      committedEntries: [],
+      readResults: [],
+      proposalResults: [],
+      snapshotOffer: undefined,
+      leadership: undefined,
+      removed: undefined,
+    };
+  }
+}
+
+/** Whether the message acknowledges a replaced entry. Such an entry never reaches the disk, so its leader must not count it. */
+function acknowledges(message: Message, index: Index): boolean {
+  return message.type === 'appendReply' && !message.rejected && message.index >= index;
+}

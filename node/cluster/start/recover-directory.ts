@@ -1,0 +1,103 @@
+/**
+ * Recovery on the directory of a stopped controller: the start-up table decides whether it is allowed, and storage performs
+ * it.
+ */
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Position } from '../../../messaging/position.js';
+import { softwareVersion } from '../../../messaging/version.js';
+import {
+  contentsOf,
+  type DirectoryFacts,
+  type DirectoryLock,
+  inspectDirectory,
+  openStorage,
+  type Recovered,
+  type RecoverRequest,
+} from '../../storage/index.js';
+import { decideStart } from './decide-start.js';
+import { createTimelineUnasked } from './timeline.js';
+
+/** The owner of a directory that has lost its log, and with it the owner's name. */
+export interface GivenOwner {
+  readonly cluster: string | undefined;
+  readonly node: string | undefined;
+  /** The operator knows that this controller was removed. */
+  readonly fromRemoved: boolean;
+}
+
+/** A survivor's directory, and whether recovery from it is possible. */
+export interface RecoverableDirectory {
+  readonly cluster: string;
+  readonly node: string;
+  readonly position: Position;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  readonly commit: number;
+  readonly voters: readonly string[];
+  readonly isRemoved: boolean;
+}
+
+/** @throws QuorateError the refusal of the start-up table: `removed`, `damaged`, `ambiguous-state`, … */
+export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): RecoverableDirectory {
+  const contents = contentsOf(facts);
+  const node = given.node ?? contents.node;
+  const cluster = given.cluster ?? contents.cluster;
+  const { meta } = facts.model;
+  const { removed } = facts.raft;
+  if (removed?.leftBehindBy !== undefined)
+    throw new QuorateError('removed', `A recovery left ${node} behind: the cluster has continued without its data.`);
+  const isRemoved = removed !== null || meta?.configuration.removed.includes(node ?? '') === true;
+  const asMember = given.fromRemoved ? { ...facts, raft: { ...facts.raft, removed: null } } : facts;
+  const outcome = decideStart(asMember, {
+    clusterName: cluster ?? 'unknown',
+    nodeId: node ?? 'unknown',
+    bootstrap: false,
+    restoreFrom: null,
+    recover: true,
+  });
+  if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
+  if (outcome.outcome !== 'recover' || meta === null)
+    throw new QuorateError('not-a-member', `The data directory ${facts.directory} contains nothing to recover.`);
+  if (node === null || cluster === null) {
+    throw new QuorateError('invalid-config', `The data directory ${facts.directory} does not name its owner.`, {
+      remedy: 'Give the id of the controller with --id, and the name of its cluster with --cluster.',
+    });
+  }
+  const { lastIndex, lastTerm, hardState } = facts.raft;
+  const { position, term, configuration } = meta;
+  return {
+    cluster,
+    node,
+    position,
+    lastIndex: Math.max(lastIndex, position.index),
+    lastTerm: Math.max(lastTerm, term),
+    commit: Math.max(hardState.commit, position.index),
+    voters: configuration.voters,
+    isRemoved,
+  };
+}
+
+/** Recovers the directory, or leaves it unchanged. A controller started on it then leads a cluster of one. */
+export async function recoverDirectory(
+  lock: DirectoryLock,
+  given: GivenOwner & Pick<RecoverRequest, 'record' | 'onStep'> & { readonly now: () => number },
+): Promise<Recovered> {
+  const { directory } = lock;
+  const facts = inspectDirectory(directory, { lockedByUs: true });
+  const { cluster, node, position } = examineForRecovery(facts, given);
+  const storage = openStorage({ directory, lock, clusterName: cluster, nodeId: node, softwareVersion, now: given.now });
+  try {
+    return await storage.recover({
+      clusterName: cluster,
+      nodeId: node,
+      timeline: createTimelineUnasked([position.timeline]),
+      leftBehind: [],
+      fromRemoved: given.fromRemoved,
+      now: given.now(),
+      onStep: given.onStep,
+      record: given.record,
+    });
+  } finally {
+    storage.close();
+  }
+}

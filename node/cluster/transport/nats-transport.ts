@@ -1,0 +1,234 @@
+/**
+ * Carries messages between members over NATS, in two lanes on two connections. It drops and counts messages that cannot be
+ * decoded, that belong to another cluster, or that come from an earlier life of the sender.
+ */
+
+import { QuorateError, toQuorateError, validate, wireErrorSchema } from '../../../messaging/errors.js';
+import {
+  asRequestError,
+  type Msg,
+  type NatsConnection,
+  type Subscription,
+} from '../../../messaging/nats/connection.js';
+import type { Timeline } from '../../../messaging/position.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import {
+  decodeRaftMessage,
+  encodeRaftMessage,
+  type RaftEnvelope,
+  type RaftWireMessage,
+} from '../../../messaging/raft-codec.js';
+import { isOwnInbox, type Lane, subjectRest, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
+import type { Message } from '../../raft/types.js';
+import { Backlog } from './backlog.js';
+import { laneOf, type PeerVerb, type Transport } from './index.js';
+import { type OtherLog, otherLogOf } from './other-log.js';
+
+export interface NatsTransportOptions {
+  readonly control: NatsConnection;
+  readonly bulk: NatsConnection;
+  readonly cluster: string;
+  readonly nodeId: string;
+  readonly incarnation: number;
+  /** Protocol versions of this controller; default: all that this build understands. */
+  readonly protocol?: VersionRange;
+  /** Null if this controller belongs to no cluster; then it neither sends nor receives Raft messages. */
+  readonly clusterId: () => string | null;
+  /** The timeline that began this controller's log; null if it has no log. */
+  readonly logTimeline: () => Timeline | null;
+  /** Called when a message of another log of the same cluster was dropped. */
+  readonly onOtherLog: (from: string, logTimeline: Timeline, relation: OtherLog) => void;
+  /** Called when a message was dropped because the controllers share no protocol version. */
+  readonly onOtherVersion: (from: string, protocol: VersionRange) => void;
+}
+
+/** Bound on unsent bytes of a lane. Further messages are dropped, which Raft repairs by sending again. */
+const pendingBytesMax = 16 * 1024 * 1024;
+/** First byte of an answer between controllers. */
+const answerOk = 0;
+const answerRefused = 1;
+
+export class NatsTransport implements Transport {
+  readonly #options: NatsTransportOptions;
+  readonly #subjects;
+  readonly #subscriptions: Subscription[] = [];
+  readonly #lanes: Readonly<Record<Lane, NatsConnection>>;
+  readonly #backlogs: Readonly<Record<Lane, Backlog>>;
+  /** Subjects by peer and lane, so that they are not built for each message. */
+  readonly #sendSubjects = new Map<string, string>();
+  readonly #incarnations = new Map<string, number>();
+  #lastAppend: { readonly content: string; readonly bytes: Uint8Array } = { content: '', bytes: new Uint8Array() };
+  /** Messages dropped, by reason. */
+  readonly dropped: Record<string, number> = {};
+  #handler: (message: Message) => void = () => undefined;
+  #receiving = false;
+  sent = 0;
+  received = 0;
+
+  constructor(options: NatsTransportOptions) {
+    this.#options = options;
+    this.#subjects = subjectsOf(options.cluster);
+    this.#lanes = { control: options.control, bulk: options.bulk };
+    this.#backlogs = { control: new Backlog(options.control), bulk: new Backlog(options.bulk) };
+  }
+
+  send(message: Message): void {
+    const clusterId = this.#options.clusterId();
+    if (clusterId === null) return;
+    const lane = laneOf(message);
+    const backlog = this.#backlogs[lane];
+    if (backlog.bytes > pendingBytesMax) return this.#drop('backlog');
+    const payload = this.#encode(clusterId, message);
+    try {
+      this.#lanes[lane].publish(this.#sendSubject(message.to, lane), payload);
+      backlog.add(payload.length);
+      this.sent += 1;
+    } catch {
+      // The connection is closed or draining, or the message exceeds max_payload. Raft treats this as a lost message.
+      this.#drop('not-sent');
+    }
+  }
+
+  /** Encodes a message. The leader usually sends the same entries to all followers in turn, so the last encoding is reused. */
+  #encode(clusterId: string, message: Message): Uint8Array {
+    const { incarnation, logTimeline, protocol = supportedVersions } = this.#options;
+    const envelope = { protocol, clusterId, incarnation, logTimeline: logTimeline(), message: toWire(message) };
+    if (message.type !== 'append' || message.entries.length === 0) return encodeRaftMessage(envelope);
+    // Within a term, a leader's log has one entry at each index, so these fields identify the bytes.
+    const { term, prevIndex, prevTerm, commit, entries } = message;
+    const content = `${clusterId} ${term} ${prevIndex} ${prevTerm} ${commit} ${entries.length} ${entries.at(-1)?.term}`;
+    if (this.#lastAppend.content !== content) this.#lastAppend = { content, bytes: encodeRaftMessage(envelope) };
+    return this.#lastAppend.bytes;
+  }
+
+  receive(handler: (message: Message) => void): void {
+    this.#handler = handler;
+    if (this.#receiving) return;
+    this.#receiving = true;
+    for (const lane of ['control', 'bulk'] as const) {
+      const callback = (error: unknown, message: Msg): void => {
+        if (error !== null) return;
+        const decoded = this.#decode(message);
+        if (decoded === undefined) return;
+        this.received += 1;
+        this.#handler(decoded);
+      };
+      this.#subscriptions.push(
+        this.#lanes[lane].subscribe(this.#subjects.raftTo(this.#options.nodeId, lane), { callback }),
+      );
+    }
+  }
+
+  async request(to: string, verb: PeerVerb, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    const subject = this.#subjects.peer(to, this.#options.nodeId, verb);
+    let answer: Uint8Array;
+    try {
+      answer = (await this.#options.bulk.request(subject, body, { timeout: timeoutMs })).data;
+    } catch (error) {
+      throw asRequestError(error, `the request ${verb} to ${to}`);
+    }
+    if (answer[0] === answerOk) return answer.subarray(1);
+    throw QuorateError.fromWire(
+      validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer of ${to} is not understood`),
+    );
+  }
+
+  answer(handler: (from: string, verb: string, body: Uint8Array) => Promise<Uint8Array>): void {
+    const callback = (error: unknown, message: Msg): void => {
+      const from = subjectToken(message.subject, 2);
+      if (error !== null) return;
+      if (!isOwnInbox(this.#subjects, message.reply, ['controller'], from)) return this.#drop('reply');
+      handler(from, subjectRest(message.subject, 3), message.data).then(
+        (body) => respond(message, answerOk, body),
+        (failure: unknown) =>
+          respond(message, answerRefused, new TextEncoder().encode(JSON.stringify(toQuorateError(failure).toWire()))),
+      );
+    };
+    this.#subscriptions.push(this.#options.bulk.subscribe(this.#subjects.peerTo(this.#options.nodeId), { callback }));
+  }
+
+  renew(): void {
+    // A connection that is closed, draining or lost already needs no renewal.
+    this.#options.bulk.reconnect().catch(() => undefined);
+  }
+
+  /** Bytes on each lane that the NATS server has not received yet. */
+  backlogBytes(): Readonly<Record<Lane, number>> {
+    const { control, bulk } = this.#backlogs;
+    return { control: control.bytes, bulk: bulk.bytes };
+  }
+
+  /** Stops receiving. The owner closes the connections. */
+  close(): void {
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
+    this.#subscriptions.length = 0;
+  }
+
+  #decode(message: Msg): Message | undefined {
+    const from = subjectToken(message.subject, 2);
+    // An empty message is a test of the sender's permissions, so count it apart from garbage.
+    if (message.data.length === 0) return this.#drop('trial');
+    const { nodeId, protocol, onOtherVersion } = this.#options;
+    const decoded = decodeRaftMessage(message.data, from, nodeId, protocol);
+    if (decoded === 'undecodable') return this.#drop(decoded);
+    const clusterId = this.#options.clusterId();
+    if (clusterId === null || decoded.clusterId !== clusterId) return this.#drop('other-cluster');
+    if ('message' in decoded) return this.#judge(from, decoded);
+    if (decoded.isRefused) onOtherVersion(from, decoded.protocol);
+    return this.#drop('unsupported-version');
+  }
+
+  #judge(from: string, envelope: RaftEnvelope): Message | undefined {
+    const { logTimeline } = envelope;
+    const relation = otherLogOf(this.#options.logTimeline(), logTimeline);
+    if (relation !== undefined && logTimeline !== null) {
+      this.#options.onOtherLog(from, logTimeline, relation);
+      return this.#drop('other-log');
+    }
+    if (envelope.incarnation < (this.#incarnations.get(from) ?? 0)) return this.#drop('earlier-incarnation');
+    this.#incarnations.set(from, envelope.incarnation);
+    return fromWire(envelope.message, envelope.incarnation);
+  }
+
+  #drop(reason: string): undefined {
+    this.dropped[reason] = (this.dropped[reason] ?? 0) + 1;
+    return undefined;
+  }
+
+  #sendSubject(to: string, lane: Lane): string {
+    const key = `${to}.${lane}`;
+    let subject = this.#sendSubjects.get(key);
+    if (subject === undefined) {
+      subject = this.#subjects.raft(to, this.#options.nodeId, lane);
+      this.#sendSubjects.set(key, subject);
+    }
+    return subject;
+  }
+}
+
+/** Converts a message of the core to its form on the wire. The two forms differ only in the answer to a forwarded proposal. */
+function toWire(message: Message): RaftWireMessage {
+  return message as RaftWireMessage;
+}
+
+function fromWire(message: RaftWireMessage, life: number): Message {
+  if (message.type === 'proposeReply' && message.result.ok) {
+    return { ...message, life, result: { ok: true, term: message.result.term ?? 0, index: message.result.index } };
+  }
+  return { ...message, life } as Message;
+}
+
+function respond(message: Msg, first: number, body: Uint8Array): void {
+  const answer = new Uint8Array(body.length + 1);
+  answer[0] = first;
+  answer.set(body, 1);
+  message.respond(answer);
+}
+
+function parse(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,57 @@
+/** Bodies and answers of requests between controllers, for a join, a removal or a restore. */
+import * as z from 'zod';
+import { positionSchema } from '../../../messaging/position.js';
+import { versionRangeSchema } from '../../../messaging/protocol.js';
+import { stagedStateSchema } from '../../../messaging/schemas/api.js';
+import { sha256Schema } from '../../../messaging/schemas/operations.js';
+import { nodeStateSchema } from '../../../messaging/schemas/status.js';
+
+export const probeSchema = z.object({
+  node: z.string(),
+  name: z.string(),
+  state: nodeStateSchema,
+  cluster: z.string(),
+  clusterId: z.string().nullable(),
+  version: z.string(),
+  protocol: versionRangeSchema,
+  addresses: z.array(z.string()),
+  diskFreeBytes: z.number(),
+  /** Median of a few small writes with a sync, measured there. */
+  syncLatencyMs: z.number(),
+  maxPayloadBytes: z.number(),
+  /** Subjects that it tried to use just now and was not allowed to. */
+  deniedSubjects: z.array(z.string()),
+});
+export type Probe = z.infer<typeof probeSchema>;
+
+export const membershipSchema = z.object({
+  state: nodeStateSchema,
+  clusterId: z.string().nullable(),
+  position: positionSchema.nullable(),
+  /** The peer's clock when it answered, in milliseconds since 1970. */
+  now: z.number(),
+});
+export type MembershipAnswer = z.infer<typeof membershipSchema>;
+
+export const restoreAskSchema = z.object({
+  sha256: sha256Schema,
+  sizeBytes: z.int().min(1),
+  /** The member that has the file; null: only report what is here. */
+  fetchFrom: z.string().nullable(),
+});
+export type RestoreAsk = z.infer<typeof restoreAskSchema>;
+
+export const restoreAnswerSchema = z.object({
+  state: stagedStateSchema,
+  receivedBytes: z.int().min(0),
+  /** Reason for a failed transfer. */
+  problem: z.string().nullable(),
+  diskFreeBytes: z.number(),
+  /** Size of the peer's model. */
+  modelBytes: z.number(),
+});
+export type RestoreAnswer = z.infer<typeof restoreAnswerSchema>;
+
+export const restoreDiscardSchema = z.object({ sha256: sha256Schema });
+
+export const prepareSchema = z.object({ clusterId: z.string().min(1).max(64) });

@@ -1,0 +1,310 @@
+/**
+ * Runs operations on the leader, one at a time. Every accepted operation ends either done and verified, or undone with a
+ * reason, even if leaders change: a new leader resumes the operation of the previous one. The engine needs `Actions`, and
+ * calls to `resume` and `letGo` when leadership begins and ends.
+ */
+
+import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import type { ApiResult } from '../../../messaging/schemas/api.js';
+import {
+  isAsked,
+  type Operation,
+  type OperationPlan,
+  type WorkflowParameters,
+} from '../../../messaging/schemas/operations.js';
+import { isUnderWay, type OperationRecord } from '../../model/index.js';
+import type { Actions } from '../actions.js';
+import { workflowOf, workflows } from '../all.js';
+import { beginnings } from '../beginnings.js';
+import { type Check, cluster } from '../checks/index.js';
+import type { Workflow } from '../definition.js';
+import { pollIntervalMs } from '../steps/waits.js';
+import { judgeCancel, judgeResume, type Requester, resumed } from './control.js';
+import { handOn, isKnown } from './hand-on.js';
+import { checkFailed, leftOf, planFrom } from './plan.js';
+import { newOperation } from './record.js';
+import { Run } from './run.js';
+
+export type ResumePlan = ApiResult<'operation.plan-resume'>;
+
+const resumeGate: FeatureGate = 'operation-resume';
+
+/** Pause before an operation is driven again that stopped early while this controller still leads. */
+const resumePauseMs = 100;
+
+export class OperationEngine {
+  private run: Run | undefined;
+  private driving: { readonly stopper: AbortController; readonly ended: Promise<void> } | undefined;
+
+  constructor(
+    private readonly actions: Actions,
+    private readonly self: string,
+    /** Workflows of this build. */
+    private readonly known: Partial<Record<string, Workflow>> = { ...workflows, ...beginnings },
+  ) {}
+
+  /** Id of the operation that runs here. */
+  running(): string | null {
+    return this.run?.id ?? null;
+  }
+
+  /** Runs all checks and describes the changes, without making any. */
+  async plan(parameters: WorkflowParameters): Promise<OperationPlan> {
+    return planFrom(parameters, await this.actions.gather(parameters));
+  }
+
+  /**
+   * Resolves to the record once it is replicated; the operation then runs by itself. `id` is the request id, so that a retry
+   * finds the operation that the first request began.
+   * @throws QuorateError `check-failed` with the findings, `operation-running`, or what kept the record from being written
+   */
+  async start(given: WorkflowParameters, by: Requester & { readonly id: string }): Promise<Operation> {
+    const known = this.actions.operationRecord(by.id);
+    if (known !== undefined) return repeated(known.operation, given);
+    const facts = await this.actions.gather(given);
+    // A retry of the same request may have begun the operation while the facts were gathered.
+    const begun = this.actions.operationRecord(by.id);
+    if (begun !== undefined) return begun.operation;
+    const plan = planFrom(given, facts);
+    if (!plan.mayRun) throw checkFailed(plan);
+    const { parameters, findings, before, after } = plan;
+    const at = this.actions.now();
+    const operation = newOperation({
+      ...by,
+      workflow: workflowOf(parameters),
+      parameters,
+      target: plan.confirmation,
+      runner: this.self,
+      at,
+      findings,
+      before,
+      after,
+    });
+    try {
+      await this.actions.putOperation({ revision: 0, operation });
+    } catch (error) {
+      const other = this.actions.operationRecord(by.id);
+      if (other === undefined || toQuorateError(error).code !== 'version-mismatch') throw error;
+      return other.operation;
+    }
+    this.resume();
+    return operation;
+  }
+
+  /** Call this when the controller becomes leader: resumes any operation under way. Harmless at any other time. */
+  resume(): void {
+    if (this.driving !== undefined && !this.driving.stopper.signal.aborted) return;
+    const before = this.driving?.ended;
+    const stopper = new AbortController();
+    const ended = (async () => {
+      await before;
+      await this.drive(stopper.signal);
+    })()
+      .catch((error: unknown) => this.actions.reportError(error, this.running()))
+      .finally(() => {
+        if (this.driving?.stopper === stopper) this.driving = undefined;
+      });
+    this.driving = { stopper, ended };
+  }
+
+  /** Call this when leadership is lost, and before stopping. Resolves when no operation runs here any more. */
+  async letGo(): Promise<void> {
+    this.driving?.stopper.abort();
+    await this.driving?.ended;
+  }
+
+  /** Resolves when no operation runs here any more. */
+  async idle(): Promise<void> {
+    await this.driving?.ended;
+  }
+
+  /**
+   * Resolves to the record once the request to cancel is replicated. The operation then undoes its steps, even after a
+   * change of leader.
+   * @throws QuorateError `not-found`, `not-cancellable`
+   */
+  async cancel(id: string, by: Requester): Promise<Operation> {
+    for (;;) {
+      const record = this.recordOf(id);
+      const verdict = judgeCancel(this.workflowOf(record.operation), record.operation, {
+        ...by,
+        at: this.actions.now(),
+      });
+      switch (verdict.type) {
+        case 'refused':
+          throw verdict.error;
+        case 'nothing-to-do':
+          return record.operation;
+        case 'cancel':
+          if (await this.replaced({ revision: record.revision, operation: verdict.operation }))
+            return verdict.operation;
+      }
+    }
+  }
+
+  /**
+   * Describes how a failed operation would be resumed, with the present findings of the checks.
+   * @throws QuorateError `not-found`, `not-resumable`
+   */
+  async planResume(id: string): Promise<ResumePlan> {
+    const { operation } = this.recordOf(id);
+    const verdict = judgeResume(this.workflowOf(operation), operation, '');
+    switch (verdict.type) {
+      case 'refused':
+        throw verdict.error;
+      case 'nothing-to-do': {
+        const { parameters, findings, before, after } = operation;
+        if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
+        return {
+          ...{ parameters, findings, before, after },
+          how: 'none',
+          steps: leftOf(operation),
+          mayRun: true,
+          confirmation: '',
+        };
+      }
+      case 'anew':
+      case 'forward':
+      case 'back':
+        return this.resumePlan(operation, verdict.type);
+    }
+  }
+
+  /**
+   * Resumes a failed operation, or drives one that has halted. With `by.requestId` a retry has no second effect.
+   * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `operation-running`, `gate-closed`
+   */
+  async letGoOn(id: string, by: Requester & { readonly requestId: string }): Promise<Operation> {
+    for (;;) {
+      const record = this.recordOf(id);
+      const verdict = judgeResume(this.workflowOf(record.operation), record.operation, by.requestId);
+      switch (verdict.type) {
+        case 'refused':
+          throw verdict.error;
+        case 'nothing-to-do':
+          this.resume();
+          return record.operation;
+        case 'anew':
+        case 'forward':
+        case 'back': {
+          this.checkGate();
+          const plan = await this.resumePlan(record.operation, verdict.type);
+          if (!plan.mayRun) throw checkFailed(plan);
+          const operation = resumed(record.operation, verdict.type, { ...by, at: this.actions.now() }, plan);
+          if (!(await this.replaced({ revision: record.revision, operation }))) continue;
+          this.resume();
+          return operation;
+        }
+      }
+    }
+  }
+
+  private async resumePlan(operation: Operation, how: 'anew' | 'forward' | 'back'): Promise<ResumePlan> {
+    const { parameters } = operation;
+    if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
+    const facts = await this.actions.gather(parameters);
+    // Steps that are done would fail the workflow's own checks, so a partial resume only checks that the cluster can decide.
+    const plan = planFrom(parameters, facts, how === 'anew' ? undefined : generalChecks);
+    return { ...plan, how, steps: how === 'anew' ? plan.steps : leftOf(operation) };
+  }
+
+  private recordOf(id: string): OperationRecord {
+    const record = this.actions.operationRecord(id);
+    if (record === undefined) throw new QuorateError('not-found', `there is no operation ${id}`);
+    return record;
+  }
+
+  /** Writes the record; returns false if another writer has changed it meanwhile. */
+  private async replaced(record: OperationRecord): Promise<boolean> {
+    try {
+      await this.actions.putOperation(record);
+      return true;
+    } catch (error) {
+      if (toQuorateError(error).code === 'version-mismatch') return false;
+      throw error;
+    }
+  }
+
+  /**
+   * The gate ensures that all members understand a resumed operation, so that only one can be under way. A standalone
+   * controller needs no gate.
+   */
+  private checkGate(): void {
+    const isAlone = this.actions.position().indexType === 'legacy';
+    if (isAlone || this.actions.raisedGates().some(({ gate }) => gate === resumeGate)) return;
+    throw new QuorateError('gate-closed', `the feature ${resumeGate} is not enabled yet`);
+  }
+
+  private async drive(signal: AbortSignal): Promise<void> {
+    try {
+      while (!signal.aborted && this.actions.leadership().leading) {
+        await this.settle(signal);
+        if (signal.aborted) return;
+        const record = this.actions.operationRecords().find(({ operation }) => isUnderWay(operation));
+        if (record === undefined) return;
+        await this.carryOn(record, signal);
+        if (!signal.aborted) await this.actions.sleep(resumePauseMs, signal);
+      }
+    } finally {
+      this.actions.tellUnknown(null);
+    }
+  }
+
+  /**
+   * Waits until everything in the log is applied: it may hold records proposed by an earlier leader, or by an earlier run
+   * here.
+   */
+  private async settle(signal: AbortSignal): Promise<void> {
+    const goal = this.actions.log().lastIndex;
+    while (!signal.aborted && this.actions.log().applied < goal && this.actions.leadership().leading) {
+      await this.actions.sleep(pollIntervalMs, signal);
+    }
+  }
+
+  private async carryOn(record: OperationRecord, signal: AbortSignal): Promise<void> {
+    const workflow = this.workflowOf(record.operation);
+    if (workflow === undefined) return handOn(this.actions, this.self, record.operation, signal);
+    this.actions.tellUnknown(null);
+    this.run = new Run(this.actions, this.self, workflow, record, signal);
+    try {
+      await this.run.finish();
+    } finally {
+      this.run = undefined;
+    }
+  }
+
+  /** The workflow of an operation; undefined if only a newer version knows it. */
+  private workflowOf(operation: Operation): Workflow | undefined {
+    const { workflow: name } = operation.parameters;
+    const workflow = Object.hasOwn(this.known, name) ? this.known[name] : undefined;
+    return workflow !== undefined && isKnown(workflow, operation) ? workflow : undefined;
+  }
+}
+
+/** Checks about the cluster as a whole, which are repeated when an operation is resumed. */
+const generalChecks: ReadonlySet<Check> = new Set([
+  cluster.leaderCommittedInTerm,
+  cluster.quorumHealthy,
+  cluster.noChangePending,
+  cluster.noOperationRunning,
+  cluster.noTransferRunning,
+]);
+
+/**
+ * Accepts a repeated request if its parameters match, apart from those that the leader chose. @throws QuorateError
+ * `invalid-request`
+ */
+function repeated(operation: Operation, given: WorkflowParameters): Operation {
+  const held: Readonly<Record<string, unknown>> = operation.parameters;
+  const chosen = new Set(given.workflow === 'replace' ? ['role'] : ['from']);
+  const isSame = Object.entries(given).every(
+    ([key, value]) => chosen.has(key) || value == null || canonicalJson(value) === canonicalJson(held[key]),
+  );
+  if (isSame) return operation;
+  throw new QuorateError(
+    'invalid-request',
+    `the request id ${operation.id} was used before, for another operation (${operation.parameters.workflow})`,
+  );
+}

@@ -1,0 +1,67 @@
+/** Plans an operation before anything changes: its target, the findings of its checks, and its effect. Pure. */
+
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Finding, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import { plural } from '../../../messaging/text/words.js';
+import { workflowOf } from '../all.js';
+import type { Check } from '../checks/index.js';
+import type { Facts } from '../facts.js';
+import { impactNow } from '../impact.js';
+import { stepsOf } from './record.js';
+
+/** The target controller, or the cluster; empty if a transfer finds no voter. */
+function targetOf(parameters: WorkflowParameters, facts: Facts): string {
+  const workflow = workflowOf(parameters);
+  const chosen = workflow.chooseTarget === undefined ? facts.leader.id : workflow.chooseTarget(facts);
+  return workflow.controller(parameters) ?? chosen ?? '';
+}
+
+export function evaluate(check: Check, facts: Facts, parameters: WorkflowParameters): Finding {
+  const workflow = workflowOf(parameters);
+  const target = check.ofCandidate === true ? (workflow.candidate?.(parameters) ?? '') : targetOf(parameters, facts);
+  const after = workflow.impact(parameters, facts);
+  const { outcome, sentence, remedy } = check.answer(facts, { parameters, target, after });
+  return { check: check.name, outcome, sentence, remedy: outcome === 'ok' ? '' : (remedy ?? check.remedy) };
+}
+
+/** `only`: runs just these checks. */
+export function planFrom(given: WorkflowParameters, facts: Facts, only?: ReadonlySet<Check>): OperationPlan {
+  const workflow = workflowOf(given);
+  const target = targetOf(given, facts);
+  const parameters = settled(given, facts, target);
+  const checks = workflow.checks.filter((check) => only?.has(check) ?? true);
+  const entities = workflow.entities?.(facts);
+  const findings = checks.map((check) => evaluate(check, facts, given));
+  return {
+    parameters,
+    title: workflow.title(parameters),
+    findings,
+    before: impactNow(facts),
+    after: workflow.impact(parameters, facts),
+    steps: stepsOf(workflow, parameters).map((step) => ({ step: step.name, title: step.title(target, parameters) })),
+    mayRun: findings.every(({ outcome }) => outcome !== 'fail'),
+    confirmation: target,
+    ...(entities === undefined ? {} : { entities }),
+  };
+}
+
+function settled(given: WorkflowParameters, facts: Facts, target: string): WorkflowParameters {
+  return workflowOf(given).settle?.(given, facts, target) ?? given;
+}
+
+/** The steps and verifications that an operation still has to do. */
+export function leftOf({ steps, verifications }: Operation): OperationPlan['steps'] {
+  return [...steps, ...verifications]
+    .filter(({ state }) => state !== 'done')
+    .map(({ step, title }) => ({ step, title }));
+}
+
+export function checkFailed(plan: Pick<OperationPlan, 'findings'>): QuorateError {
+  const failures = plan.findings.filter(({ outcome }) => outcome === 'fail');
+  const [first] = failures;
+  const more = failures.length > 1 ? `; ${plural(failures.length - 1, 'other check')} failed too` : '';
+  return new QuorateError('check-failed', `the check ${first?.check} failed: ${first?.sentence}${more}`, {
+    remedy: first?.remedy,
+    details: { findings: plan.findings },
+  });
+}

@@ -1,0 +1,241 @@
+/**
+ * One run of an operation on one leader: from the first unfinished step to the end, or until this controller may no longer
+ * run it. The record holds all state that must survive, and is replicated before and after every step, so the next leader
+ * needs nothing else.
+ */
+
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { isAsked, type Operation } from '../../../messaging/schemas/operations.js';
+import type { OperationRecord } from '../../model/index.js';
+import type { Actions } from '../actions.js';
+import type { Check } from '../checks/index.js';
+import { progressIntervalMs, type Step, type Verification, type Work, type Workflow } from '../definition.js';
+import { failed, isPassing } from '../steps/waits.js';
+import { attemptOf } from './control.js';
+import { evaluate } from './plan.js';
+import { finished, type Part, stepOf, stepsOf, withStep } from './record.js';
+
+/**
+ * Ends a run because this controller may no longer run the operation: it lost leadership, was told to stop, or another run
+ * wrote the record.
+ */
+class LetGo extends Error {
+  override readonly name = 'LetGo';
+}
+/** Ends a step because the operator has cancelled the operation. */
+class Cancelled extends Error {
+  override readonly name = 'Cancelled';
+}
+
+/** Pause before writing a record again that the busy cluster has refused, for as long as this controller leads. */
+export const putRetryMs = 100;
+
+export class Run {
+  readonly id: string;
+  private readonly target: string;
+  private readonly work: Work;
+  private operation: Operation;
+  private revision: number;
+  private writtenAt = Number.NEGATIVE_INFINITY;
+  /** `updatedAt` of records with an unknown outcome since the last successful write. */
+  private readonly unsure = new Set<number>();
+  /** The last `updatedAt`; each value is used once. */
+  private stampedAt: number;
+  /** Whether a cancellation may interrupt the present step. */
+  private cancellable = false;
+
+  constructor(
+    private readonly actions: Actions,
+    private readonly self: string,
+    private readonly workflow: Workflow,
+    record: OperationRecord,
+    private readonly signal: AbortSignal,
+  ) {
+    this.operation = record.operation;
+    this.revision = record.revision;
+    this.stampedAt = record.operation.updatedAt;
+    this.id = record.operation.id;
+    this.target = workflow.controller(record.operation.parameters) ?? '';
+    this.work = {
+      actions,
+      target: this.target,
+      parameters: record.operation.parameters,
+      operation: {
+        id: record.operation.id,
+        startedAt: record.operation.startedAt,
+        attempt: attemptOf(record.operation),
+      },
+      checkpoint: () => this.checkpoint(),
+      say: (detail) => this.say(detail),
+      recheck: (checks) => this.recheck(checks),
+      pause: (durationMs) => actions.sleep(durationMs, signal),
+    };
+  }
+
+  /** Resolves when the record has the final result, or this run has stopped. */
+  async finish(): Promise<void> {
+    try {
+      if (this.operation.runner !== this.self) await this.write({ ...this.operation, runner: this.self });
+      if (this.operation.state === 'running') await this.forward();
+      if (this.operation.state === 'rolling-back') await this.back();
+    } catch (error) {
+      if (!(error instanceof LetGo)) throw error;
+    }
+  }
+
+  private steps(): readonly Step[] {
+    return stepsOf(this.workflow, this.operation.parameters);
+  }
+
+  private async forward(): Promise<void> {
+    try {
+      for (const step of this.steps()) await this.perform('steps', step, step.noReturn === undefined);
+      // Report success only after each effect has been verified.
+      for (const verification of this.workflow.verifications) await this.perform('verifications', verification, false);
+      await this.write(finished(this.operation, 'done', this.actions.now()));
+    } catch (error) {
+      if (error instanceof LetGo) throw error;
+      const failure = error instanceof Cancelled ? null : toQuorateError(error).toWire();
+      await this.write({ ...this.operation, state: 'rolling-back', error: failure });
+    }
+  }
+
+  private async perform(part: Part, one: Step | Verification, cancellable: boolean): Promise<void> {
+    const before = stepOf(this.operation, part, one.name);
+    if (before === undefined || before.state === 'done') return;
+    // A cancellation accepted before this step begins is carried out. The log decides the order: of two records that follow
+    // the same one, it accepts only the first, either this step's or the cancellation's.
+    this.cancellable = before.state === 'pending' || cancellable;
+    this.checkpoint();
+    this.cancellable = cancellable;
+    const startedAt = before.startedAt ?? this.actions.now();
+    await this.write(withStep(this.operation, part, one.name, { state: 'running', startedAt, detail: '' }));
+    try {
+      const detail = await this.guard(one.run(this.work));
+      await this.write(
+        withStep(this.operation, part, one.name, { state: 'done', detail, finishedAt: this.actions.now() }),
+      );
+    } catch (error) {
+      if (error instanceof LetGo) throw error;
+      const detail = error instanceof Cancelled ? 'cancelled' : toQuorateError(error).message;
+      // Written together with the change to `rolling-back` that follows.
+      this.operation = withStep(this.operation, part, one.name, {
+        state: 'failed',
+        detail,
+        finishedAt: this.actions.now(),
+      });
+      throw error;
+    }
+  }
+
+  /** Undoes the steps, the last one first. Each step checks itself whether there is anything to undo. */
+  private async back(): Promise<void> {
+    this.cancellable = false;
+    try {
+      for (const step of this.steps().toReversed()) await this.undo(step);
+      await this.write(
+        finished(this.operation, this.operation.error === null ? 'cancelled' : 'failed', this.actions.now()),
+      );
+    } catch (error) {
+      if (error instanceof LetGo) throw error;
+      const { message, remedy } = toQuorateError(error);
+      const because = this.operation.error?.message ?? 'it was cancelled';
+      const failure = new QuorateError(
+        'operation-failed',
+        `${because}; the finished steps could not be undone: ${message}`,
+        // `takenBack: false` tells a later resume that the operation was not completely undone.
+        { remedy, details: { takenBack: false } },
+      );
+      await this.write(finished(this.operation, 'failed', this.actions.now(), failure.toWire()));
+    }
+  }
+
+  private async undo(step: Step): Promise<void> {
+    const state = stepOf(this.operation, 'steps', step.name)?.state;
+    if (state === undefined || state === 'pending' || state === 'skipped') return;
+    // A cancelled step without an effect to undo is still marked as ended.
+    if (step.undo === undefined && state !== 'running') return;
+    const detail = step.undo === undefined ? 'cancelled' : `undone: ${await this.guard(step.undo(this.work))}`;
+    // A failed step keeps the reason of its failure.
+    if (state !== 'failed')
+      await this.write(withStep(this.operation, 'steps', step.name, { state: 'skipped', detail }));
+  }
+
+  private checkpoint(): void {
+    if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+    if (!this.cancellable) return;
+    if (this.operation.cancellation !== undefined) throw new Cancelled();
+    // The controller that accepted the cancellation wrote it into the record, so the next run continues from there.
+    if (this.actions.operationRecord(this.id)?.operation.cancellation !== undefined) throw new LetGo();
+  }
+
+  /** An action that fails because leadership is lost is no failure of the step. */
+  private async guard<Result>(work: Promise<Result>): Promise<Result> {
+    try {
+      return await work;
+    } catch (error) {
+      if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+      throw error;
+    }
+  }
+
+  private async recheck(checks: readonly Check[]): Promise<void> {
+    const { parameters } = this.operation;
+    if (!isAsked(parameters)) throw new TypeError(`${parameters.workflow} has no checks of a leader`);
+    const facts = await this.actions.gather(parameters);
+    this.checkpoint();
+    const failure = checks.map((check) => evaluate(check, facts, parameters)).find(({ outcome }) => outcome === 'fail');
+    if (failure !== undefined)
+      throw failed(`the check ${failure.check} fails now: ${failure.sentence}`, failure.remedy);
+  }
+
+  // ------------------------------------------------------------------------------------------------------ the record
+
+  private async say(detail: string): Promise<void> {
+    const part = this.operation.verifications.some(({ state }) => state === 'running') ? 'verifications' : 'steps';
+    const running = this.operation[part].find(({ state }) => state === 'running');
+    if (running === undefined || running.detail === detail) return;
+    const now = this.actions.now();
+    if (now - this.writtenAt < progressIntervalMs(now - (running.startedAt ?? now))) return;
+    await this.attempt(withStep(this.operation, part, running.step, { detail }));
+  }
+
+  /** Writes the record, and repeats that until it succeeds or this controller may no longer write it. */
+  private async write(next: Operation): Promise<void> {
+    while (!(await this.attempt(next))) await this.actions.sleep(putRetryMs, this.signal);
+  }
+
+  /**
+   * Returns whether the record was written; false if it was refused for the moment, or the outcome is unknown. The revision
+   * keeps this run from overwriting another run's record. A record of our own with an unknown outcome is recognised by its
+   * time.
+   */
+  private async attempt(next: Operation): Promise<boolean> {
+    if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+    this.stampedAt = Math.max(this.actions.now(), this.stampedAt + 1);
+    const operation = { ...next, updatedAt: this.stampedAt };
+    try {
+      this.revision = await this.actions.putOperation({ revision: this.revision, operation });
+    } catch (error) {
+      if (toQuorateError(error).code === 'version-mismatch') {
+        this.recognise();
+        return false;
+      }
+      if (!isPassing(error)) this.actions.reportError(error, this.id);
+      this.unsure.add(operation.updatedAt);
+      return false;
+    }
+    this.operation = operation;
+    this.unsure.clear();
+    this.writtenAt = this.actions.now();
+    return true;
+  }
+
+  private recognise(): void {
+    const stored = this.actions.operationRecord(this.id);
+    const ours = stored?.operation.runner === this.self && this.unsure.has(stored.operation.updatedAt);
+    if (stored === undefined || !ours) throw new LetGo();
+    this.revision = stored.revision;
+    this.unsure.clear();
+  }
+}

@@ -1,0 +1,53 @@
+/** Transfers leadership: as a workflow of its own, and as the first step of removing a leader. */
+import { votersOf } from '../../raft/index.js';
+import type { Work } from '../definition.js';
+import { failed, isPassing, waitUntil } from './waits.js';
+
+/** Time for one attempt: the core gives up after an election timeout, and then the step tries again. */
+export const transferAttemptMs = 2_000;
+export const transferAttemptsMax = 3;
+
+/**
+ * Transfers leadership to `to`, or to the most up-to-date voter. After a success this member no longer leads, so
+ * `checkpoint` throws and the new leader resumes the operation. The function only returns if another member leads already.
+ */
+export async function handOver(work: Work, from: string, to: () => string | null): Promise<string> {
+  const { actions } = work;
+  let last = 'no voter took over';
+  for (let attempt = 1; attempt <= transferAttemptsMax; attempt += 1) {
+    work.checkpoint();
+    if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'nobody'} leads`;
+    const successor = to();
+    if (successor === null) throw failed(`${from} leads, and no other voter can take over`);
+    await work.say(
+      `transferring leadership to ${successor}${attempt === 1 ? '' : `, attempt ${attempt} of ${transferAttemptsMax}`}`,
+    );
+    last = `${successor} did not take over`;
+    try {
+      await actions.transferLeadership(successor);
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+    }
+    const deadline = actions.now() + transferAttemptMs;
+    await waitUntil(work, {
+      forMs: transferAttemptMs,
+      // A failed attempt is followed by the next one.
+      until: () =>
+        actions.leadership().leader !== from || actions.now() >= deadline || `waiting for ${successor} to take over`,
+      otherwise: () => failed(last),
+    });
+  }
+  if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'nobody'} leads`;
+  throw failed(`leadership stayed with ${from}: ${last} in ${transferAttemptsMax} attempts`);
+}
+
+/** The voter with most of the log, among those that are heard and have room on their disks. */
+export function successorOf(work: Work, except: string): string | null {
+  const { actions } = work;
+  const voters = votersOf(actions.configuration()).filter((id) => id !== except);
+  const heard = voters.flatMap((id) => {
+    const progress = actions.progress(id);
+    return progress?.active === true && progress.full !== true ? [progress] : [];
+  });
+  return heard.toSorted((a, b) => b.match - a.match)[0]?.id ?? null;
+}

@@ -1,0 +1,166 @@
+/**
+ * Steps shared by a migration and the way back: the same model continues on a new timeline, with another way of counting
+ * indexes. Writes are paused around the change (by the record itself, see `pausesWrites`), and resumed when the routers have
+ * followed, or after a time limit. If the controller stops at any step, it starts again in its old or its new mode, and the
+ * operation goes on.
+ */
+
+import type { QuorateError } from '../../../messaging/errors.js';
+import { formatPosition, type IndexType } from '../../../messaging/position.js';
+import { formatCount } from '../../../messaging/text/words.js';
+import type { RoutersArrived } from '../actions.js';
+import type { Check } from '../checks/index.js';
+import type { NoReturn, Step, Verification, Work } from '../definition.js';
+import { resumeWrites as resumeAfterRestore } from '../restore.js';
+import { backupName, failed, pollIntervalMs, waitUntil } from './waits.js';
+
+export { pauseWrites } from '../restore.js';
+
+/** Changes are published as soon as they are applied. If that takes longer, NATS is not reachable. */
+export const publishedMaxMs = 30_000;
+/** Writes wait this long for routers; the verification checks slower ones later. */
+export const followMaxMs = 10_000;
+/**
+ * After this time without any progress, the remaining routers are given up. The limit is long, because there may be
+ * thousands on busy machines.
+ */
+export const arrivedStillMaxMs = 120_000;
+/** Time limit in total, which grows with the number of routers. */
+export function arrivedMaxMs(routers: number): number {
+  return 300_000 + routers * 100;
+}
+/** Interval between looks, which grows with the number of routers, because each look takes time. */
+export function arrivedPollMs(routers: number): number {
+  return Math.max(pollIntervalMs, routers / 40);
+}
+const namedMax = 5;
+
+function leaveBehindOf({ parameters }: Work): readonly string[] {
+  return parameters.workflow === 'migrate' || parameters.workflow === 'rollback' ? parameters.leaveBehind : [];
+}
+
+const exchanged: NoReturn = {
+  because: 'the model is being switched to the other index type, on a new timeline',
+  instead:
+    'Wait until the operation ends. To go back, use `quorate migrate --rollback`; after a rollback, `quorate migrate`.',
+};
+
+export const resumeWrites: Step = { ...resumeAfterRestore, noReturn: exchanged };
+
+export const backUp: Step = {
+  name: 'back-up',
+  title: () => 'Back up the current model',
+  run: async (work) => `in ${await work.actions.backUp(backupName(work))}`,
+};
+
+export function lastIndex(indexType: IndexType): Step {
+  return {
+    name: `last-${indexType}-index`,
+    title: () => `Publish all changes up to the last ${indexType} index`,
+    run: async (work) => {
+      const { actions } = work;
+      await waitUntil(work, {
+        forMs: publishedMaxMs,
+        until: async () => (await actions.allPublished()) || 'some changes are not published yet',
+        otherwise: (last) => failed(last, 'Check the connection to NATS.'),
+      });
+      return `the last one is ${formatPosition(actions.position())}`;
+    },
+  };
+}
+
+export function switchTo(indexType: IndexType, title: string, recheck: readonly Check[]): Step {
+  return {
+    name: `count-by-${indexType}`,
+    title: () => title,
+    noReturn: exchanged,
+    run: async (work) => {
+      const { actions } = work;
+      if (actions.position().indexType !== indexType) {
+        await work.recheck(recheck);
+        await actions.changeMode(indexType);
+        work.checkpoint();
+      }
+      return `it continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
+    },
+  };
+}
+
+export const routersFollow: Step = {
+  name: 'routers-follow',
+  title: () => 'Wait until the connected routers have the model on the new timeline',
+  noReturn: exchanged,
+  run: async (work) => {
+    const deadline = work.actions.now() + followMaxMs;
+    let seen = await work.actions.routersArrived(leaveBehindOf(work));
+    await waitUntil(work, {
+      forMs: followMaxMs * 2,
+      everyMs: () => arrivedPollMs(seen.connected),
+      until: async () => {
+        seen = await work.actions.routersArrived(leaveBehindOf(work));
+        // Slow routers are no reason to keep writers waiting.
+        return seen.verified === seen.connected || work.actions.now() >= deadline || inWords(seen);
+      },
+      otherwise: failed,
+    });
+    return inWords(seen);
+  },
+};
+
+export const routersArrived: Verification = {
+  name: 'routers-arrived',
+  title: () => 'Each connected router is on the new timeline, with the same model hash',
+  run: async (work) => {
+    let seen: RoutersArrived | undefined;
+    const moves = new Movement(work.actions.now());
+    const givenUp = (why: string): QuorateError =>
+      failed(
+        `not all routers are on the new timeline${why}`,
+        'They keep trying by themselves: `quorate routers`. Restart a router that has a different model.',
+      );
+    await waitUntil(work, {
+      forMs: () => arrivedMaxMs(seen?.connected ?? 0),
+      everyMs: () => arrivedPollMs(seen?.connected ?? 0),
+      until: async () => {
+        seen = await work.actions.routersArrived(leaveBehindOf(work));
+        const stillMs = moves.stillMs(seen, work.actions.now());
+        if (!seen.heardAll) return 'listening for routers that were connected before this controller started';
+        if (seen.verified === seen.connected && seen.different.length === 0) return true;
+        if (stillMs >= arrivedStillMaxMs)
+          throw givenUp(
+            `, and there was no progress for ${formatCount(Math.round(stillMs / 1_000))} s: ${inWords(seen)}`,
+          );
+        return inWords(seen);
+      },
+      otherwise: (last) => givenUp(`: ${last}`),
+    });
+    return seen === undefined ? '' : inWords(seen);
+  },
+};
+
+/** Measures how long routers have made no progress: none was newly heard, moved to the new timeline, or was verified. */
+class Movement {
+  #furthest = -1;
+  #movedAt: number;
+
+  constructor(now: number) {
+    this.#movedAt = now;
+  }
+
+  stillMs({ heardAll, connected, arrived, verified }: RoutersArrived, now: number): number {
+    const far = connected + arrived + verified;
+    if (!heardAll || far > this.#furthest) this.#movedAt = now;
+    // A router that goes away and returns is no progress.
+    this.#furthest = Math.max(this.#furthest, far);
+    return now - this.#movedAt;
+  }
+}
+
+function inWords({ connected, arrived, verified, waitingFor, different }: RoutersArrived): string {
+  if (connected === 0) return 'no router is connected';
+  const said = `${formatCount(verified)} of ${formatCount(connected)} connected routers have the same model`;
+  if (verified === connected) return said;
+  const more = waitingFor.length > namedMax ? ` and ${waitingFor.length - namedMax} more` : '';
+  const open = `${said} (${formatCount(arrived)} on the new timeline), not yet: ${waitingFor.slice(0, namedMax).join(', ')}${more}`;
+  return different.length === 0 ? open : `${open}; a different model is on ${different.slice(0, namedMax).join(', ')}`;
+}

@@ -1,0 +1,102 @@
+/** Functions with which steps wait and propose, always with a time limit and a report of progress. */
+
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { Member } from '../../../messaging/index.js';
+import type { ConfChange, MembershipChange } from '../../raft/index.js';
+import type { Work } from '../definition.js';
+
+/** Interval at which a step looks again; it only reads this member's memory. */
+export const pollIntervalMs = 50;
+/** A change of membership that takes longer has no quorum. */
+export const changeMaxMs = 30_000;
+
+/** The error of a step that did not reach its goal. */
+export function failed(sentence: string, remedy?: string): QuorateError {
+  return new QuorateError('operation-failed', sentence, { remedy });
+}
+
+/** Remedy for an operation that failed after its point of no return. */
+export const resumeRemedy =
+  'Fix the cause, then continue the operation: `quorate operations resume ID`. See it with `quorate operations show ID`.';
+
+/** Each attempt has its own backup, because writes go on between attempts and the newest backup must hold them. */
+export function backupName({ operation, parameters }: Pick<Work, 'operation' | 'parameters'>): string {
+  const again = operation.attempt === 1 ? '' : `-${operation.attempt}`;
+  return `before-${parameters.workflow}-${operation.id}${again}.snapshot`;
+}
+
+export interface Wait {
+  /** Time limit from the beginning; it may grow with the awaited work. */
+  readonly forMs: number | (() => number);
+  /** Interval between two looks; default {@link pollIntervalMs}. */
+  readonly everyMs?: () => number;
+  /** True when the goal is reached; otherwise a description of the present state. */
+  readonly until: () => true | string | Promise<true | string>;
+  /** The error after the time limit; `last` is the last description. */
+  readonly otherwise: (last: string) => QuorateError;
+}
+
+export async function waitUntil(work: Work, wait: Wait): Promise<void> {
+  const beganAt = work.actions.now();
+  const forMs = (): number => (typeof wait.forMs === 'number' ? wait.forMs : wait.forMs());
+  for (;;) {
+    work.checkpoint();
+    const seen = await wait.until();
+    if (seen === true) return;
+    if (work.actions.now() - beganAt >= forMs()) throw wait.otherwise(seen);
+    await work.say(seen);
+    await work.pause(wait.everyMs?.() ?? pollIntervalMs);
+  }
+}
+
+/**
+ * Temporary refusals and unknown outcomes. `checkpoint` decides whether leadership is really lost, because a leader may lose
+ * it and win it again.
+ */
+const passing: ReadonlySet<string> = new Set([
+  'change-pending',
+  'no-commit-in-term',
+  'overloaded',
+  'timeout',
+  'transferring',
+  'not-leader',
+  'no-leader',
+  'leadership-lost',
+]);
+
+export function isPassing(error: unknown): boolean {
+  return passing.has(toQuorateError(error).code);
+}
+
+/**
+ * Proposes a change of membership until it is in effect. A proposal with an unknown outcome may have succeeded; only the
+ * committed configuration shows that.
+ */
+export async function changeMembership(
+  work: Work,
+  changes: readonly MembershipChange[],
+  options: { readonly isThere: () => boolean; readonly members: readonly Member[]; readonly what: string },
+): Promise<void> {
+  const proposal: ConfChange = { changes, transition: 'auto' };
+  await waitUntil(work, {
+    forMs: changeMaxMs,
+    until: async () => {
+      if (options.isThere()) return true;
+      try {
+        await work.actions.proposeConfChange(proposal, options.members);
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        return `${options.what}: ${toQuorateError(error).message}`;
+      }
+      return options.isThere() || options.what;
+    },
+    otherwise: (last) => {
+      const sentence = `${options.what} was not committed within ${changeMaxMs / 1_000} s: ${last}`;
+      const { lastIndex, applied } = work.actions.log();
+      // Entries without a quorum stay in the log, and this leader or another may still commit them.
+      return applied >= lastIndex
+        ? failed(sentence)
+        : failed(`${sentence}; it may still be committed when a quorum is back`);
+    },
+  });
+}
