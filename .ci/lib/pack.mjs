@@ -13,16 +13,6 @@ const threads = readdirSync(storage, { recursive: true })
   .filter((file) => file.endsWith('-thread.js'))
   .map((file) => ({ in: path.join(storage, file), out: path.basename(file, '.js') }));
 
-/** Only the parser of yargs is used. yargs does not declare that its other modules may be left out, and they are slow to load. */
-const withoutUnusedYargs = {
-  name: 'without-unused-yargs',
-  setup: (bundler) =>
-    bundler.onResolve({ filter: /^\.\.\/lib\/platform-shims\// }, (found) => ({
-      path: path.join(found.resolveDir, found.path),
-      sideEffects: false,
-    })),
-};
-
 rmSync(outdir, { recursive: true, force: true });
 const { metafile } = await build({
   entryPoints: [{ in: path.join(root, 'dist', 'console', 'main.js'), out: 'quorate' }, ...threads],
@@ -40,7 +30,6 @@ const { metafile } = await build({
   banner: {
     js: "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);",
   },
-  plugins: [withoutUnusedYargs],
   legalComments: 'eof',
   logLevel: 'silent',
   metafile: true,
