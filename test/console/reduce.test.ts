@@ -527,6 +527,10 @@ test('the palette offers first what a typed name or word most likely means', (t)
   t.is(first('q'), 'quit');
 });
 
+test('the palette says why leadership cannot go to the leader', (t) => {
+  t.like(paletteCommands(degradedState(), 'transfer n1')[0], { id: 'transfer n1', blocked: 'n1 leads already' });
+});
+
 test('the palette finds by words, runs what may be typed in full, and recalls', (t) => {
   const asked = stateAfter(degradedState(), ...keys(':'), ...typing('trn2'), ...keys('enter'));
   t.deepEqual(dialogOf(asked)?.parameters, { workflow: 'transfer', to: 'n2' });

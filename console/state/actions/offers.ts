@@ -69,12 +69,13 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
       from: null,
     }),
   );
-  const anotherLeads = rows.some((each) => each.leads && each.id !== id);
-  if (anotherLeads && membership === 'voter' && !row.silent) {
-    offers.unshift(
-      offer(id, `transfer ${id}`, `Transfer leadership to ${id}`, 'leader move', { workflow: 'transfer', to: id }),
-    );
-  }
+  const transfer = offer(id, `transfer ${id}`, `Transfer leadership to ${id}`, 'leader move', {
+    workflow: 'transfer',
+    to: id,
+  });
+  // The palette says why this is impossible; the leader's own menu leaves it out.
+  if (row.leads) offers.push({ ...transfer, node: null, blocked: `${id} leads already` });
+  else if (rows.some((each) => each.leads) && membership === 'voter' && !row.silent) offers.unshift(transfer);
   return offers;
 }
 
