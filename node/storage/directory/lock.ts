@@ -34,6 +34,10 @@ export function lockDirectory(directory: string): DirectoryLock {
     database?.close();
     if (isBusy(error))
       throw new QuorateError('data-dir-locked', `Another process uses the data directory ${directory}.`);
+    if (isFileInTheWay(error))
+      throw new QuorateError('invalid-config', `The data directory ${directory} is a file, or lies below one.`, {
+        remedy: 'Name a directory with --data-dir; a missing one is created.',
+      });
     throw toStorageError(error, path);
   }
   const held = database;
@@ -66,6 +70,10 @@ export function isDirectoryLocked(directory: string): boolean {
 function takeExclusively(database: Connection): void {
   database.pragma('journal_mode = MEMORY');
   database.exec('BEGIN EXCLUSIVE');
+}
+
+function isFileInTheWay(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'EEXIST' || error.code === 'ENOTDIR');
 }
 
 function isBusy(error: unknown): boolean {
