@@ -6,7 +6,7 @@ import type { ClusterEvent } from '../../messaging/index.js';
 import { startLoad } from '../e2e/load.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-
+import { eventually } from '../support/wait.js';
 import { writeEntities } from './directories.js';
 
 let cluster: TestCluster;
@@ -135,11 +135,14 @@ test.serial('one row that was changed on one member: command, alarm and event na
   const other = (await cluster.followers()).find((id) => id !== victim) ?? '';
   await cluster.restart(other, { env: { QUORATE_COMPARE_EVERY: '2s' } });
   await cluster.settles();
-  await cluster.transfer(other);
   const byOther = new RegExp(`^${other}: the model of ${victim} differs`);
-  await cluster.waitUntil(
-    () => alarms().length === 1 && byOther.test(alarms()[0] ?? ''),
-    'the alarm of the new leader',
+  await eventually(
+    async () => {
+      // On a busy machine an election may take leadership away again, and the others compare only once an hour.
+      if ((await cluster.leader()) !== other) await cluster.transfer(other);
+      return alarms().length === 1 && byOther.test(alarms()[0] ?? '');
+    },
+    { what: 'the alarm of the new leader', timeoutMs: 90_000 },
   );
 
   stop();
