@@ -366,7 +366,7 @@ test.serial('completion asks the running cluster, and says nothing where it is n
     ['members', 'remove', '--nats', 'nonsense://', ''],
     ['members', 'remove', '--context', 'none-of-this-name', ''],
   ]) {
-    const { code, stdout, stderr } = await runQuorate(['__complete', ...words], { env: gone });
+    const { code, stdout, stderr } = await callQuorate(['__complete', ...words], { env: gone });
     t.deepEqual([code, stdout, stderr], [0, '', ''], words.join(' '));
   }
 });

@@ -11,7 +11,6 @@ import { chooseContext, readContexts, withContext } from '../../console/cli/conf
 import { tarOf } from '../../console/cli/output/tar.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { callQuorate } from '../support/cli.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const nowhere = 'nats://127.0.0.1:1';
@@ -19,13 +18,13 @@ const nowhere = 'nats://127.0.0.1:1';
 function home() {
   const directory = temporaryDirectory('contexts');
   const file = path.join(directory, 'quorate', 'contexts.yaml');
-  const run = (...args: readonly string[]) => runQuorate(args, { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
-  const call = (...args: readonly string[]) => callQuorate(args, { env: { XDG_CONFIG_HOME: directory } });
-  return { directory, file, run, call };
+  const run = (...args: readonly string[]) =>
+    callQuorate(args, { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
+  return { directory, file, run };
 }
 
-test('a context is added, used, listed and removed; its file is for its owner alone', async (t) => {
-  const { file, call: run } = home();
+test.serial('a context is added, used, listed and removed; its file is for its owner alone', async (t) => {
+  const { file, run } = home();
   const added = await run(
     'context',
     'add',
@@ -54,26 +53,29 @@ test('a context is added, used, listed and removed; its file is for its owner al
   t.regex(unknown.stderr, /Did you mean "prod"/);
 });
 
-test('the context in use counts where no config file is there, a named one in any case, and a flag before both', async (t) => {
-  const { directory, run } = home();
-  await run('context', 'add', 'one', '--nats', 'nats://127.0.0.1:3', '--cluster', 'one');
-  await run('context', 'add', 'two', '--nats', 'nats://127.0.0.1:5', '--cluster', 'two');
-  const asked = async (...args: readonly string[]) =>
-    (await run('status', '--timeout', '500ms', ...args)).stderr.match(/127\.0\.0\.1:\d/)?.[0];
-  t.is(await asked(), '127.0.0.1:3');
-  t.is(await asked('--context', 'two'), '127.0.0.1:5');
-  t.is(await asked('--context', 'two', '--nats', 'nats://127.0.0.1:7'), '127.0.0.1:7');
-  writeFileSync(path.join(directory, 'quorate.yaml'), 'nats: nats://127.0.0.1:9\n');
-  t.is(await asked(), '127.0.0.1:9');
-  t.regex((await run('context', 'use', 'two')).stderr, /quorate\.yaml takes precedence .* --context two/);
-  t.is(await asked('--context', 'one'), '127.0.0.1:3');
-});
+test.serial(
+  'the context in use counts where no config file is there, a named one in any case, and a flag before both',
+  async (t) => {
+    const { directory, run } = home();
+    await run('context', 'add', 'one', '--nats', 'nats://127.0.0.1:3', '--cluster', 'one');
+    await run('context', 'add', 'two', '--nats', 'nats://127.0.0.1:5', '--cluster', 'two');
+    const asked = async (...args: readonly string[]) =>
+      (await run('status', '--timeout', '200ms', ...args)).stderr.match(/127\.0\.0\.1:\d/)?.[0];
+    t.is(await asked(), '127.0.0.1:3');
+    t.is(await asked('--context', 'two'), '127.0.0.1:5');
+    t.is(await asked('--context', 'two', '--nats', 'nats://127.0.0.1:7'), '127.0.0.1:7');
+    writeFileSync(path.join(directory, 'quorate.yaml'), 'nats: nats://127.0.0.1:9\n');
+    t.is(await asked(), '127.0.0.1:9');
+    t.regex((await run('context', 'use', 'two')).stderr, /quorate\.yaml takes precedence .* --context two/);
+    t.is(await asked('--context', 'one'), '127.0.0.1:3');
+  },
+);
 
-test('a change is not sent while a config file and the context in use name different clusters', async (t) => {
+test.serial('a change is not sent while a config file and the context in use name different clusters', async (t) => {
   const { directory, run } = home();
   await run('context', 'add', 'prod', '--nats', 'nats://127.0.0.1:3', '--cluster', 'prod');
   const create = async (...args: readonly string[]) =>
-    (await run('model', 'create', 'service', '--name', 'web', '--timeout', '500ms', ...args)).stderr;
+    (await run('model', 'create', 'service', '--name', 'web', '--timeout', '200ms', ...args)).stderr;
   const config = path.join(directory, 'quorate.yaml');
   writeFileSync(config, 'cluster: staging\nnats: nats://127.0.0.1:5\n');
   t.regex(await create(), /\.\/quorate\.yaml and the context in use, prod, name different clusters/);
@@ -157,11 +159,11 @@ test('JSON stays valid when its secrets are taken out, also where a log quotes J
   });
 });
 
-test('a bundle is made without a cluster too, says what is missing, and holds no secret', async (t) => {
+test.serial('a bundle is made without a cluster too, says what is missing, and holds no secret', async (t) => {
   const { directory, run } = home();
   const log = path.join(directory, 'ctrl1.log');
   writeFileSync(log, 'connected to nats://ann:s3cret@host\n');
-  const finished = await runQuorate(
+  const finished = await callQuorate(
     [
       'support-bundle',
       '--nats',
@@ -169,7 +171,7 @@ test('a bundle is made without a cluster too, says what is missing, and holds no
       '--user',
       'ann',
       '--timeout',
-      '500ms',
+      '200ms',
       '--log',
       log,
       '-o',
@@ -191,7 +193,7 @@ test('a bundle is made without a cluster too, says what is missing, and holds no
   const configuration = /\{[^{}]*"nats"[\s\S]*?\n\}/.exec(text.slice(text.indexOf('configuration.json')))?.[0] ?? '';
   t.like(JSON.parse(configuration), { password: '***', token: null });
   t.is(
-    (await run('support-bundle', '--nats', nowhere, '--timeout', '500ms', '-o', 'b.tar.gz')).code,
+    (await run('support-bundle', '--nats', nowhere, '--timeout', '200ms', '-o', 'b.tar.gz')).code,
     2,
     'never written over',
   );

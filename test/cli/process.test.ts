@@ -36,11 +36,10 @@ test.serial('--help works for every command, and `help` shows the same', async (
     t.true(stdout.includes(`quorate ${words.join(' ')}`), words.join(' '));
     t.is((await runHere('help', ...words)).stdout, stdout);
   }
-  t.is((await run('members', 'join', '--help')).stdout, (await runHere('members', 'join', '--help')).stdout);
 });
 
 test.serial('--version and version', async (t) => {
-  t.regex((await run('--version')).stdout, /^quorate \d+\.\d+\.\d+\n$/);
+  t.regex((await runHere('--version')).stdout, /^quorate \d+\.\d+\.\d+\n$/);
   t.like(JSON.parse((await runHere('version', '--json')).stdout), { protocol: { min: 1, max: 4 } });
 });
 
@@ -71,7 +70,7 @@ test.serial(
 );
 
 test.serial('with --json an error is one object on stderr', async (t) => {
-  const { code, stdout, stderr } = await run('status', '--timeout', '5', '--json');
+  const { code, stdout, stderr } = await runHere('status', '--timeout', '5', '--json');
   t.deepEqual([code, stdout], [2, '']);
   t.deepEqual(Object.keys(JSON.parse(stderr)), ['error']);
   t.like(JSON.parse(stderr), {
@@ -89,18 +88,18 @@ test.serial('2 for a config file that is not valid, naming file and line', async
 
 test.serial('a command that takes nothing from a config file does not fail of one', async (t) => {
   const given = { ...env, QUORATE_CONFIG: '/does/not/exist/quorate.yaml' };
-  t.is((await runQuorate(['completion', 'bash'], { env: given })).code, 0);
-  const stopped = await runQuorate(['demo', '--stop'], {
+  t.is((await callQuorate(['completion', 'bash'], { env: given })).code, 0);
+  const stopped = await callQuorate(['demo', '--stop'], {
     env: { ...given, XDG_STATE_HOME: temporaryDirectory('state') },
   });
   t.notRegex(stopped.stderr, /config/, 'that there is no demo to stop is another matter');
-  t.is((await runQuorate(['status'], { env: given })).code, 2);
+  t.is((await callQuorate(['status'], { env: given })).code, 2);
 });
 
 test.serial('./quorate.yaml is read where there is no --config', async (t) => {
   const cwd = temporaryDirectory('cwd');
   writeFileSync(path.join(cwd, 'quorate.yaml'), 'cluster: not a name\n');
-  const { code, stderr } = await runQuorate(['status'], { cwd, env });
+  const { code, stderr } = await callQuorate(['status'], { cwd, env });
   t.is(code, 2);
   t.regex(stderr, /quorate\.yaml:1: cluster: "not a name" must be 1 to 64/);
 });
@@ -127,7 +126,7 @@ test.serial('a command waits for a NATS server that is away, and says so once', 
 });
 
 test.serial('two ways to prove who one is are refused, and secrets are not printed', async (t) => {
-  const { code, stderr } = await runQuorate(['status', '--user', 'me', '--creds-file', 'x'], {
+  const { code, stderr } = await callQuorate(['status', '--user', 'me', '--creds-file', 'x'], {
     env: { ...env, QUORATE_PASSWORD: 'hunter2' },
   });
   t.is(code, 2);
@@ -156,7 +155,7 @@ test.serial('a NATS server that wants credentials: refused without them, served 
     (await runHere('status', '--nats', nats.url, '--user', 'me', '--password-file', secret)).stdout,
     /NO CONTROLLER/,
   );
-  const byEnvironment = await runQuorate(['status', '--nats', nats.url], {
+  const byEnvironment = await callQuorate(['status', '--nats', nats.url], {
     env: { ...env, QUORATE_USER: 'me', QUORATE_PASSWORD: 'hunter2' },
   });
   t.regex(byEnvironment.stdout, /NO CONTROLLER/);

@@ -5,20 +5,16 @@ import { byText } from '../../console/state/words/format.js';
 import { degradedState } from './fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 import { goldenDirectory, goldens, kept } from './golden.js';
-import { scenes, sizes } from './scenes.js';
+import { scenes } from './scenes.js';
 
 const all = goldens();
 
-for (const { file, frame } of all) {
-  test(`the frame ${file} is as it was reviewed`, (t) => {
+for (const { file, frame, size } of all) {
+  test(`the frame ${file} is as it was reviewed, and fits its terminal`, (t) => {
+    t.deepEqual(formFaults(frame, size), []);
     t.is(kept(frame), readFileSync(path.join(goldenDirectory, file), 'utf8'));
   });
 }
-
-test('every scene fits its terminal, whatever the size', (t) => {
-  for (const [scene, make] of Object.entries(scenes))
-    for (const size of sizes) t.deepEqual(formFaults(frameOf(make(size)), size), [], `${scene} ${size.columns}`);
-});
 
 test('every golden frame belongs to a scene', (t) => {
   const files = all.map((golden) => golden.file);

@@ -39,7 +39,7 @@ function heardIn(second: number): readonly Message[] {
     clusterEvent(`leadership.gained`, 0, { message: `in second ${second}` }),
   ];
   const operation: readonly Message[] =
-    second % 20 === 0
+    second % 5 === 0
       ? [
           {
             type: 'operation',
@@ -108,7 +108,10 @@ function weigh(state: State): number {
   return weight;
 }
 
-test('after hours the console holds what it held after the first', async (t) => {
+/** Long enough for every list and series to reach its limit. */
+const filledAfterSeconds = 1_200;
+
+test('once its lists are full, the state of the console grows no more', async (t) => {
   t.timeout(300_000);
   let state = freshState({ columns: 120, rows: 40 });
   let asked: Request[] = [];
@@ -118,8 +121,7 @@ test('after hours the console holds what it held after the first', async (t) => 
     for (const effect of effects) if (effect.type === 'request') asked.push(effect.request);
   };
   const weights: number[] = [];
-  const hours = 2;
-  for (let second = 1; second <= hours * 3_600; second += 1) {
+  for (let second = 1; second <= 2 * filledAfterSeconds; second += 1) {
     step([{ type: 'tick', now: now(second) }, ...heardIn(second)]);
     const answers = asked.map((request) => answerTo(request, second));
     asked = [];
@@ -127,7 +129,7 @@ test('after hours the console holds what it held after the first', async (t) => 
     const key = keys[second % keys.length] ?? '';
     if (second % 7 === 0) step([{ type: 'key', name: key, text: key.length === 1 ? key : '' }]);
     if (second % 600 === 0) await nextTurn();
-    if (second % 3_600 === 0) weights.push(weigh(state));
+    if (second % filledAfterSeconds === 0) weights.push(weigh(state));
   }
   const [first = 0, ...later] = weights;
   t.true(first > 10_000, 'something was heard');

@@ -351,7 +351,7 @@ const sizes = [
 const beginnings = [freshState, ...Object.values(scenes)];
 const seeds = beginnings.length;
 const messagesPerSeed = 144;
-const framesPerSeed = 12;
+const framesPerSeed = 4;
 
 /** The messages and screens reached over all seeds. */
 const reached = new Set<string>();

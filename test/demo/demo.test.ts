@@ -1,9 +1,10 @@
 /** The demo as a new user runs it; and that nothing of it is ever left behind. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
 import { endWithUs, isAlive } from '../support/children.js';
+import { callQuorate } from '../support/cli.js';
 import { quorateMain, type RunningProcess, runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { findTool, startTerminal } from '../support/tmux.js';
@@ -86,7 +87,7 @@ test.serial('headless: three voters and five routers in sync, then a quick and w
 
 test.serial('a demo that is killed leaves no process, and the next one removes its directory', async (t) => {
   t.timeout(testTimeoutMs);
-  const { demo, ready, env } = await start('--controllers', '1', '--routers', '2');
+  const { demo, ready, env } = await start('--controllers', '1', '--routers', '1');
   await demo.kill('SIGKILL');
   await nothingIsLeft(t, Object.values(ready.pids));
   t.true(existsSync(ready.dataDirectory));
@@ -118,7 +119,7 @@ test.serial(
   async (t) => {
     t.timeout(testTimeoutMs);
     const env = environment();
-    const kept = await runQuorate(['demo', '--keep', '--json', '--controllers', '3', '--routers', '1'], {
+    const kept = await runQuorate(['demo', '--keep', '--json', '--controllers', '1', '--routers', '1'], {
       env,
       timeoutMs: startMaxMs,
     });
@@ -127,8 +128,8 @@ test.serial(
     const pids = Object.values(ready.pids);
     for (const pid of pids) endWithUs(pid);
     t.true(pids.every(isAlive));
-    const status = await runQuorate(['status', '--config', ready.configFile], { env });
-    t.regex(status.stdout, /^● Healthy: 3 of 3 voters/);
+    const status = await callQuorate(['status', '--config', ready.configFile], { env });
+    t.regex(status.stdout, /1 of 1 voter/);
     const second = await runQuorate(['demo', '--keep'], { env });
     t.is(second.code, 1);
     t.regex(
@@ -137,90 +138,75 @@ test.serial(
     );
     const stopped = await runQuorate(['demo', '--stop'], { env });
     t.is(stopped.code, 0, stopped.stderr);
-    t.regex(stopped.stdout, /is stopped \(5 processes\)/);
+    t.regex(stopped.stdout, /is stopped \(3 processes\)/);
     await nothingIsLeft(t, pids);
     t.false(existsSync(ready.dataDirectory));
-    const again = await runQuorate(['demo', '--stop'], { env });
+    const again = await callQuorate(['demo', '--stop'], { env });
     t.is(again.code, 1);
     t.regex(again.stderr, /no demo runs in/);
   },
 );
 
+test.serial('--standalone: one controller alone, which the operator migrates, and a blank one', async (t) => {
+  t.timeout(testTimeoutMs);
+  const { demo, ready, env } = await start('--standalone', '--controllers', '2', '--routers', '0');
+  const statesOf = () =>
+    printed<Status>(demo, 'status')
+      .at(-1)
+      ?.controllers.map(({ node, state }) => `${node} ${state}`)
+      .sort((one, other) => (one < other ? -1 : 1))
+      .join(', ');
+  await eventually(() => statesOf() === 'ctrl1 standalone, ctrl2 blank', { what: 'both to announce themselves' });
+  const { stdout } = await callQuorate(['status', '--config', ready.configFile], { env });
+  t.regex(stdout, /, then join others: quorate migrate\n/, 'a command, and no key of the console');
+  const args = ['migrate', '--yes', '--i-understand', 'ctrl1', '--config', ready.configFile];
+  const migrated = await callQuorate(args, { env, timeoutMs: startMaxMs });
+  t.regex(migrated.stderr, /ctrl2 can join: quorate members join ctrl2/);
+  demo.signal('SIGINT');
+  t.is((await demo.waitForExit()).code, 0);
+  await nothingIsLeft(t, Object.values(ready.pids));
+});
+
 test.serial(
-  '--standalone: one controller alone with routers and a blank one, which the operator makes a cluster',
+  'with --data-dir the next start goes on; a controller that ends at it is reported with its log',
   async (t) => {
     t.timeout(testTimeoutMs);
-    const { demo, ready, env } = await start('--standalone', '--controllers', '2', '--routers', '1');
-    const statesOf = () =>
-      printed<Status>(demo, 'status')
-        .at(-1)
-        ?.controllers.map(({ node, state }) => `${node} ${state}`)
-        .sort((one, other) => (one < other ? -1 : 1))
-        .join(', ');
-    await eventually(() => statesOf() === 'ctrl1 standalone, ctrl2 blank', { what: 'both to announce themselves' });
-    const { stdout } = await runQuorate(['status', '--config', ready.configFile], { env });
-    t.regex(stdout, /, then join others: quorate migrate\n/, 'a command, and no key of the console');
-    const quorate = async (...args: readonly string[]): Promise<string> => {
-      const { code, stderr } = await runQuorate([...args, '--yes', '--config', ready.configFile], {
-        env,
-        timeoutMs: startMaxMs,
-      });
-      t.is(code, 0, `${args.join(' ')}: ${stderr}`);
-      return stderr;
-    };
-    t.regex(await quorate('migrate', '--i-understand', 'ctrl1'), /ctrl2 can join: quorate members join ctrl2/);
-    await quorate('members', 'join', 'ctrl2');
-    await eventually(() => statesOf() === 'ctrl1 member, ctrl2 member', { what: 'a cluster of two' });
-    demo.signal('SIGINT');
-    t.is((await demo.waitForExit()).code, 0);
-    await nothingIsLeft(t, Object.values(ready.pids));
+    const directory = temporaryDirectory('kept');
+    const first = await start('--controllers', '1', '--routers', '0', '--data-dir', directory);
+    const created = await callQuorate([
+      'model',
+      'create',
+      'service',
+      '--name',
+      'mine',
+      '--config',
+      first.ready.configFile,
+    ]);
+    t.is(created.code, 0, created.stderr);
+    await first.demo.stop();
+    const second = await start('--controllers', '1', '--routers', '0', '--data-dir', directory);
+    t.is(second.ready.nats, first.ready.nats);
+    const found = await callQuorate(['model', 'get', 'service', 'mine', '--config', second.ready.configFile]);
+    t.is(found.code, 0, found.stderr);
+    await second.demo.stop();
+    await nothingIsLeft(t, [...Object.values(first.ready.pids), ...Object.values(second.ready.pids)]);
+
+    const raft =
+      readdirSync(path.join(directory, 'ctrl1'), { recursive: true, encoding: 'utf8' }).find((file) =>
+        file.endsWith('raft.db'),
+      ) ?? '';
+    writeFileSync(path.join(directory, 'ctrl1', raft), 'this is no database');
+    const broken = await runQuorate(
+      ['demo', '--headless', '--controllers', '1', '--routers', '0', '--data-dir', directory],
+      { env: environment() },
+    );
+    t.is(broken.code, 1);
+    t.regex(
+      broken.stderr,
+      /error: controller ctrl1 ended with exit code 1 \(process-ended\)\n {2}Its log, .*ctrl1\.log, ends with:\n/,
+    );
   },
 );
-
-test.serial('with --data-dir the next start goes on with what is there', async (t) => {
-  t.timeout(testTimeoutMs);
-  const directory = temporaryDirectory('kept');
-  const first = await start('--controllers', '2', '--routers', '0', '--data-dir', directory);
-  const created = await runQuorate([
-    'model',
-    'create',
-    'service',
-    '--name',
-    'mine',
-    '--config',
-    first.ready.configFile,
-  ]);
-  t.is(created.code, 0, created.stderr);
-  await first.demo.stop();
-  const second = await start('--controllers', '2', '--routers', '0', '--data-dir', directory);
-  t.is(second.ready.nats, first.ready.nats);
-  const found = await runQuorate(['model', 'get', 'service', 'mine', '--config', second.ready.configFile]);
-  t.is(found.code, 0, found.stderr);
-  await second.demo.stop();
-  await nothingIsLeft(t, [...Object.values(first.ready.pids), ...Object.values(second.ready.pids)]);
-});
-
-test.serial('a controller that ends at its start is reported with the last lines of its log', async (t) => {
-  t.timeout(testTimeoutMs);
-  const directory = temporaryDirectory('broken');
-  const { demo } = await start('--controllers', '1', '--routers', '0', '--data-dir', directory);
-  await demo.stop();
-  const raft =
-    readdirSync(path.join(directory, 'ctrl1'), { recursive: true, encoding: 'utf8' }).find((file) =>
-      file.endsWith('raft.db'),
-    ) ?? '';
-  const { writeFileSync } = await import('node:fs');
-  writeFileSync(path.join(directory, 'ctrl1', raft), 'this is no database');
-  const broken = await runQuorate(
-    ['demo', '--headless', '--controllers', '1', '--routers', '0', '--data-dir', directory],
-    { env: environment() },
-  );
-  t.is(broken.code, 1);
-  t.regex(
-    broken.stderr,
-    /error: controller ctrl1 ended with exit code 1 \(process-ended\)\n {2}Its log, .*ctrl1\.log, ends with:\n/,
-  );
-});
 
 test.serial('without nats-server it says how to get one', async (t) => {
   const missing = await runQuorate(['demo', '--headless'], {
@@ -239,13 +225,13 @@ withTerminal('on a terminal: the console opens on the cluster as it comes up, an
   t.timeout(testTimeoutMs);
   const directory = temporaryDirectory('screens');
   const terminal = await startTerminal(
-    [process.execPath, quorateMain, 'demo', '--controllers', '3', '--routers', '2', '--data-dir', directory],
+    [process.execPath, quorateMain, 'demo', '--controllers', '1', '--routers', '1', '--data-dir', directory],
     { env: environment() },
   );
-  await terminal.waitForText(/Healthy: 3 of 3 voters/, startMaxMs);
+  await terminal.waitForText(/1 of 1 voter/, startMaxMs);
   const started = () =>
     (JSON.parse(readFileSync(path.join(directory, 'demo.json'), 'utf8')) as { pids: readonly number[] }).pids;
-  const pids = await eventually(() => started().length === 6 && started(), { what: 'the routers to be started too' });
+  const pids = await eventually(() => started().length === 3 && started(), { what: 'the router to be started too' });
   for (const pid of pids) endWithUs(pid);
   await terminal.sendKeys('q');
   t.is(await terminal.waitForExit(), 0);

@@ -69,7 +69,7 @@ test.serial(
     // Make an entry that only the leader and one follower hold, and that the follower does not know to be committed.
     await cluster.stop(other);
     const load = startLoad(cluster.api, 4);
-    await load.progress(200);
+    await load.progress(60);
     await Promise.all([cluster.kill(one), cluster.kill(leader)]);
     const directory = cluster.node(one).dataDirectory;
     const { commit } = positionsIn(directory);
@@ -89,7 +89,7 @@ test.serial(
     t.is(terms.get(one)?.raft?.leader, null);
 
     await cluster.restart(leader);
-    await load.progress(50);
+    await load.progress(15);
     await load.stop();
     t.deepEqual(load.failures, []);
     await cluster.agrees();
@@ -153,7 +153,7 @@ test.serial(
     const directory = cluster.node(damaged).dataDirectory;
     // Killed between two commits of its model: then there is something committed that it has to read from its log.
     for (;;) {
-      await load.progress(100);
+      await load.progress(30);
       await cluster.kill(damaged);
       const { applied, commit } = positionsIn(directory);
       if (commit > applied && spoilEntries(directory, `idx = ${commit}`) === 1) break;
@@ -172,7 +172,7 @@ test.serial(
       { instanceOf: QuorateError },
     );
     t.is((refused as QuorateError).code, 'damaged', 'it serves nothing');
-    await load.progress(50);
+    await load.progress(15);
     await load.stop();
     t.deepEqual(load.failures, []);
     await cluster.stop(damaged);

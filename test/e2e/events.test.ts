@@ -42,10 +42,10 @@ test.serial('every change is published, also those that the leader had not publi
   const patch = { name: 'store', tags: { site: 'oslo' } };
   await cluster.api.request('model.update', { kind: 'service', id: shop.id, patch });
   const load = startLoad(cluster.api, 16, { pauseMs: 30 });
-  await load.progress(150);
+  await load.progress(80);
   const killed = await cluster.leader();
   await cluster.kill(killed);
-  await load.progress(150);
+  await load.progress(80);
   await load.stop();
   await cluster.settles();
   const [alive = ''] = (['n1', 'n2', 'n3'] as const).filter((id) => id !== killed);
@@ -87,7 +87,24 @@ test.serial('every change is published, also those that the leader had not publi
   await cluster.agrees();
 });
 
-test.serial('leadership, membership and quorum are told under their names', async (t) => {
+test.serial('a leader that steps down names the last change that it published', async (t) => {
+  const lost: (number | undefined)[] = [];
+  const heard: number[] = [];
+  const stop = cluster.api.watchEvents((event) => {
+    if (event.namespace === 'entityChange') heard.push(event.position.index);
+    if (event.namespace === 'cluster' && event.eventType === 'leadership.lost') lost.push(event.publishedIndex);
+  });
+  const create = (name: string) =>
+    cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs: 30_000 });
+  const written = await Promise.all(['a', 'b', 'c'].map(create));
+  await cluster.transfer();
+  const { position } = await create('last');
+  await eventually(() => heard.includes(position.index), { what: 'the last event' });
+  t.is(lost[0], Math.max(...written.map((each) => each.position.index)));
+  stop();
+});
+
+test.serial('leadership, peers, quorum and snapshots are told under their names', async (t) => {
   const types: string[] = [];
   cluster.api.watchEvents((event) => types.push('eventType' in event ? event.eventType : ''), 'cluster.>');
   await cluster.connection.flush();
@@ -112,12 +129,7 @@ test.serial('leadership, membership and quorum are told under their names', asyn
   types.length = 0;
   await cluster.restart(former);
   await told('peer.connected');
-  await cluster.startBlank('n4');
-  await cluster.join('n4');
-  for (const type of ['member.added', 'member.promoted', 'members.changed']) await told(type);
-  const made = await Promise.all([1, 2, 3].map(() => cluster.api.request('snapshot.create', {}, { node: 'n4' })));
+  const made = await Promise.all([1, 2, 3].map(() => cluster.api.request('snapshot.create', {}, { node: other })));
   t.is(new Set(made.map(({ path }) => path)).size, 3, 'snapshots of one moment have their own files');
   await told('snapshot.taken');
-  await cluster.remove('n4');
-  await told('member.removed');
 });

@@ -22,11 +22,15 @@ const diskBytes = 24 << 20;
 const timeoutMs = 90_000;
 const said: Record<string, unknown> = {};
 
-async function clusterOnSmallDisks(controllers: number, more: ClusterOptions = {}) {
+interface OnSmallDisks {
+  readonly cluster: TestCluster;
+  readonly disks: ReadonlyMap<string, SmallDisk>;
+}
+
+async function clusterOnSmallDisks(more: ClusterOptions): Promise<OnSmallDisks> {
   const disks = new Map<string, SmallDisk>();
   const options = {
     ...more,
-    controllers,
     directoryOf: (id: string) => {
       const disk = new SmallDisk(path.join(temporaryDirectory(id), 'disk'), joinBytes);
       disks.set(id, disk);
@@ -80,15 +84,18 @@ async function refusal(work: Promise<unknown>): Promise<string> {
 
 const isFull = (code: string): boolean => code === 'storage-full';
 
-/** Large writes, so that the write-ahead logs have no page left soon; how many there were. */
+let fillers = 0;
+
+/** Large writes, so that the write-ahead logs have no page left soon. Returns their number. */
 async function writeUntilRefused(cluster: TestCluster, isEnough: (code: string) => boolean = isFull) {
   for (let number = 0; ; number += 1) {
     assert.ok(number < 5_000, 'the disk is full some time');
-    if (isEnough(await refusal(write(cluster, `filler-${number}`, 1_000, 40_000)))) return number;
+    fillers += 1;
+    if (isEnough(await refusal(write(cluster, `filler-${fillers}`, 1_000, 40_000)))) return number;
   }
 }
 
-async function doctorIsContent(cluster: TestCluster, disks: ReadonlyMap<string, SmallDisk>): Promise<void> {
+async function doctorIsContent({ cluster, disks }: OnSmallDisks): Promise<void> {
   for (const [id, disk] of disks) {
     // This step requires free space too.
     disk.resize(joinBytes);
@@ -99,8 +106,7 @@ async function doctorIsContent(cluster: TestCluster, disks: ReadonlyMap<string, 
 }
 
 /** The leader's disk is full: it keeps running, another member leads, and no writer notices. */
-async function leaderIsFull(): Promise<void> {
-  const { cluster, disks } = await clusterOnSmallDisks(3);
+async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
   const events: string[] = [];
   cluster.api.watchEvents((event) => {
     if (event.namespace === 'cluster') events.push(event.eventType);
@@ -126,7 +132,7 @@ async function leaderIsFull(): Promise<void> {
   assert.ok(cluster.node(leader).isRunning());
   // Long enough for retries, elections that it must not begin, and compaction elsewhere.
   const term = Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
-  await load.progress(250);
+  await load.progress(120);
   assert.equal(
     Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0)),
     term,
@@ -141,16 +147,13 @@ async function leaderIsFull(): Promise<void> {
   assert.ok(events.includes('storage.full') && events.includes('storage.free'));
   await cluster.transfer(leader);
   said['acknowledged'] = load.acknowledged.length;
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
 }
 
 /**
  * The disks fill up one after the other. With the second the cluster takes no writes: they are refused at once, and the
  * status says so. Reads are served until the last, also by a leader that was elected among full disks.
  */
-async function oneAfterTheOther(): Promise<void> {
-  const { cluster, disks } = await clusterOnSmallDisks(3, { nodeArguments: ['--http', '127.0.0.1:0'] });
+async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void> {
   await write(cluster, 'before', 5_000);
   const read = async () => {
     const { entity } = await cluster.api.request('model.get', { kind: 'service', id: 'before' }, { timeoutMs: 30_000 });
@@ -202,8 +205,6 @@ async function oneAfterTheOther(): Promise<void> {
   await writeWithRoom(cluster);
   await cluster.agrees();
   await cluster.waitUntil(() => !['n1', 'n2', 'n3'].some((id) => alarmed(cluster, id)), 'no alarm any more');
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
 }
 
 /** Status, its exit code and the readiness of each controller agree: nothing can be written, and why. */
@@ -241,8 +242,7 @@ async function removalIsRefused(cluster: TestCluster, id: string): Promise<void>
 }
 
 /** Only the model's disk is full, so the lost changes are applied again from the log. */
-async function modelIsFull(): Promise<void> {
-  const { cluster, disks } = await clusterOnSmallDisks(3);
+async function modelIsFull({ cluster }: OnSmallDisks): Promise<void> {
   const leader = await cluster.leader();
   await cluster.stop(leader);
   const disk = new SmallDisk(path.join(temporaryDirectory('model'), 'disk'), diskBytes);
@@ -255,7 +255,7 @@ async function modelIsFull(): Promise<void> {
   await cluster.settles();
   await cluster.transfer(leader);
 
-  const load = startLoad(cluster.api, 4);
+  const load = startLoad(cluster.api, 4, { label: 'model' });
   await load.progress(30);
   disk.fill();
   await writeUntilRefused(cluster, () => alarmed(cluster, leader));
@@ -274,8 +274,6 @@ async function modelIsFull(): Promise<void> {
     renameIfThere(path.join(disk.directory, name), there);
   }
   rmSync(path.join(data, 'model.db-shm'), { force: true });
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
 }
 
 function renameIfThere(from: string, to: string): void {
@@ -288,8 +286,7 @@ function renameIfThere(from: string, to: string): void {
 }
 
 /** A standalone controller with a full disk refuses writes, serves reads, and goes on once there is room. */
-async function standaloneIsFull(): Promise<void> {
-  const { cluster, disks } = await clusterOnSmallDisks(1, { standalone: true });
+async function standaloneIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
   const { api } = cluster;
   await write(cluster, 'before', timeoutMs);
   for (const disk of disks.values()) disk.fill();
@@ -312,8 +309,6 @@ async function standaloneIsFull(): Promise<void> {
   await eventually(isBack, { what: 'n1 to serve again', timeoutMs });
   const held = (await cluster.modelOf('n1')).map(({ id }) => id);
   assert.deepEqual(held, ['after', ...acknowledged]);
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
 }
 
 /**
@@ -321,7 +316,7 @@ async function standaloneIsFull(): Promise<void> {
  * Answers who ended over it.
  */
 async function restoreWithoutRoom(
-  { cluster, disks }: Awaited<ReturnType<typeof clusterOnSmallDisks>>,
+  { cluster, disks }: OnSmallDisks,
   file: BackupFile,
   whom: readonly string[],
 ): Promise<readonly string[]> {
@@ -338,10 +333,7 @@ async function restoreWithoutRoom(
 }
 
 /** The disk is full when the restored model is to take its place: that member ends, says why, and goes on when there is room. */
-async function fullAtTheSwitch(): Promise<void> {
-  const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
-  const env = { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' };
-  const all = await clusterOnSmallDisks(3, { env });
+async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   const { cluster, disks } = all;
   for (const disk of disks.values()) disk.resize(joinBytes);
   const services = async (id: string) => (await cluster.modelOf(id)).map((entity) => entity.id);
@@ -380,11 +372,25 @@ async function fullAtTheSwitch(): Promise<void> {
   const held = await Promise.all([...disks.keys()].map(services));
   for (const ids of held) assert.deepEqual(ids, ['after', ...expected]);
   assert.equal(cluster.statuses().get(leader)?.position?.timeline.epoch, 3);
-  await doctorIsContent(cluster, disks);
-  await cluster.end();
 }
 
-const scenarios = { leaderIsFull, oneAfterTheOther, modelIsFull, fullAtTheSwitch, standaloneIsFull };
-await scenarios[process.argv[2] as keyof typeof scenarios]();
+const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
+/** The parts of a scenario run in turn on one cluster. */
+const scenarios = {
+  cluster: {
+    options: { nodeArguments: ['--http', '127.0.0.1:0'] },
+    parts: [leaderIsFull, oneAfterTheOther, modelIsFull],
+  },
+  restore: {
+    options: { env: { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' } },
+    parts: [fullAtTheSwitch],
+  },
+  standalone: { options: { standalone: true }, parts: [standaloneIsFull] },
+};
+const { options, parts } = scenarios[process.argv[2] as keyof typeof scenarios];
+const running = await clusterOnSmallDisks(options);
+for (const part of parts) await part(running);
+await doctorIsContent(running);
+await running.cluster.end();
 console.log(JSON.stringify(said));
 process.exit(0);

@@ -7,13 +7,11 @@ const child = fileURLToPath(new URL('./full-disk-child.js', import.meta.url));
 const timeoutMs = 240_000;
 
 const titles = {
-  leaderIsFull: "the leader's disk is full: another leads, no writer notices, and it goes on by itself with room",
-  oneAfterTheOther:
-    'one disk after the other is full: writes are refused at once, all that is asked says why, and reads are served to the last',
-  modelIsFull: 'only the model cannot be written: another leads, and what was applied comes again from the log',
-  fullAtTheSwitch:
+  cluster:
+    "the leader's disk, then all disks, then only a model's are full: another member leads, or writes are refused with the reason, and reads go on",
+  restore:
     'there is no room for the model that is restored: the member ends, says why, and goes on with the restore when there is',
-  standaloneIsFull: 'standalone: writes are refused with storage-full, reads are served, and with room it goes on',
+  standalone: 'standalone: writes are refused with storage-full, reads are served, and with room it goes on',
 };
 
 for (const [scenario, title] of Object.entries(titles)) {

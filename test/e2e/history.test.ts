@@ -7,8 +7,10 @@ import { eventually } from '../support/wait.js';
 
 const typeOf = (event: QuorateEvent): string => ('eventType' in event ? event.eventType : event.namespace);
 
+const cluster = await startCluster();
+test.after.always(() => cluster.end());
+
 test.serial('after the leader was killed and all were restarted, every member tells what happened', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
   const began = Date.now();
   const killed = await cluster.leader();
   await cluster.kill(killed);
@@ -46,12 +48,12 @@ test.serial('after the leader was killed and all were restarted, every member te
   t.deepEqual(times, [...times].sort().reverse(), 'newest first');
   for (const type of ['peer.disconnected', 'peer.connected', 'leadership.gained', 'created'])
     t.true(events.map(typeOf).includes(type), type);
-  await cluster.end();
 });
 
 test.serial('every incident ends when the cluster is whole again, whoever leads by then', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
-  const incidentsNow = async () => (await readIncidents(cluster.api, { since: 0 })).incidents;
+  const since = Date.now();
+  const incidentsNow = async () =>
+    (await readIncidents(cluster.api, { since: 0 })).incidents.filter(({ endedAt }) => (endedAt ?? since) >= since);
   const [first = '', second = ''] = await cluster.followers();
   const heard = new Set<string>();
   cluster.api.watchEvents((event) => heard.add(typeOf(event)), 'cluster.>');
@@ -70,5 +72,4 @@ test.serial('every incident ends when the cluster is whole again, whoever leads 
     { what: 'the incident to end' },
   );
   t.regex(incidents.map(({ cause }) => cause).join(), /came back/);
-  await cluster.end();
 });

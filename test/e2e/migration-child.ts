@@ -1,26 +1,26 @@
 /**
  * A controller that ends itself with SIGKILL at one step of a migration or of the way back, in the middle of which nothing of
- * it is tidied up: NATS_URL DIRECTORY [STEP]. Steps of the exchange of the model are met at once (`commit`), those of the
+ * it is tidied up: NATS_URL DIRECTORY FILE, where FILE names the step at that moment. Steps of the exchange of the model are met at once (`commit`), those of the
  * operation when their record says that they run.
  */
+import { readFileSync } from 'node:fs';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { operationSchema } from '../../messaging/schemas/operations.js';
 import { runController } from '../../node/server/run.js';
 
-const [url = '', dataDirectory = '', last] = process.argv.slice(2);
+const [url = '', dataDirectory = '', stepFile = ''] = process.argv.slice(2);
 
+const isLast = (step: string): boolean => step === readFileSync(stepFile, 'utf8');
 const end = (): void => void process.kill(process.pid, 'SIGKILL');
 
-if (last !== undefined) {
-  const connection = await openConnection({ servers: [url], name: 'migration-child' });
-  connection.subscribe('quorate.test.operations.*', {
-    callback: (_error, message) => {
-      const { steps, verifications } = operationSchema.parse(message.json());
-      if ([...steps, ...verifications].some(({ step, state }) => step === last && state === 'running')) end();
-    },
-  });
-  await connection.flush();
-}
+const connection = await openConnection({ servers: [url], name: 'migration-child' });
+connection.subscribe('quorate.test.operations.*', {
+  callback: (_error, message) => {
+    const { steps, verifications } = operationSchema.parse(message.json());
+    if ([...steps, ...verifications].some(({ step, state }) => state === 'running' && isLast(step))) end();
+  },
+});
+await connection.flush();
 const controller = await runController({
   cluster: 'test',
   nodeId: 'n1',
@@ -35,7 +35,7 @@ const controller = await runController({
   logPretty: false,
   routerHeartbeatMs: 500,
   onModeStep: (step) => {
-    if (step === last) end();
+    if (isLast(step)) end();
   },
 });
 process.once('SIGTERM', () => void controller.stop().then(() => process.exit(0)));

@@ -2,6 +2,8 @@
  * The controller is ended with SIGKILL at each step of a migration and of the way back, while writers write and a router
  * follows: it starts intact in its old or its new mode, and the operation goes on to its end.
  */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import test from 'ava';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
 import { newRequestId } from '../../messaging/identifiers.js';
@@ -24,11 +26,13 @@ const stepsAfter = all
   ? ['commit', 'exchange', 'done', 'routers-follow', 'resume-writes', 'routers-arrived']
   : ['commit', 'exchange'];
 
-function startController(url: string, directory: string, last?: string): Promise<RunningProcess> {
+const stepFile = path.join(temporaryDirectory('step'), 'step');
+
+/** The controller is killed at no step until the test names one. */
+function startController(url: string, directory: string): Promise<RunningProcess> {
+  writeFileSync(stepFile, '');
   const child = `${checkoutRoot}/dist/test/e2e/migration-child.js`;
-  return startProcess(process.execPath, [child, url, directory, ...(last === undefined ? [] : [last])], {
-    name: `n1-${last ?? 'whole'}`,
-  });
+  return startProcess(process.execPath, [child, url, directory, stepFile], { name: 'n1' });
 }
 
 /**
@@ -93,9 +97,7 @@ test('killed at any step, it starts in the old mode or in the new one, and nothi
   for (const [place, step] of [...stepsBefore, ...stepsAfter].entries()) {
     for (const workflow of ['migrate', 'rollback'] as const) {
       const last = step.replace('INDEX', workflow === 'migrate' ? 'legacy-index' : 'raft-index');
-      await controller.stop();
-      controller = await startController(url, directory, last);
-      await controller.waitForLog('"message":"started"');
+      writeFileSync(stepFile, last);
       const asked = startUntilItEnds(api, workflow, controller);
       const { signal } = await controller.waitForExit(60_000).catch((error: unknown) => {
         throw new Error(`${workflow} did not come to ${last}; asked for it: ${asked.answer}`, { cause: error });

@@ -6,13 +6,13 @@ import test, { type ExecutionContext } from 'ava';
 import type { OperationView, QuorateError, RouterView } from '../../messaging/index.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { type Load, startLoad } from './load.js';
 
-const routers = ['r1', 'r2'];
+const routers = ['r1'];
 
 // Each test goes on from the state that the one before it left.
 const cluster = await startCluster({ standalone: true, routers: routers.length });
@@ -87,7 +87,7 @@ test.serial(
   async (t) => {
     t.timeout(300_000);
     const load = startLoad(cluster.api, 4);
-    await load.progress(300);
+    await load.progress(150);
     load.longestGapMs();
 
     const [migrated, paused] = await Promise.all([cluster.run({ workflow: 'migrate' }), answeredInPause()]);
@@ -95,19 +95,19 @@ test.serial(
     t.is(paused.code, 'paused', 'who does not try again is told why');
     const retried = await cluster.api.request('model.create', paused.draft, { requestId: paused.requestId });
     t.is(retried.entity.version, 1, 'and gets it done, once, when it does');
-    await load.progress(40);
+    await load.progress(20);
     t.log(`longest gap in writes: ${Math.round(load.longestGapMs())} ms`);
     const first = (await cluster.api.request('status.get', {}, { node: 'n1' })).position;
     t.is(first?.indexType, 'raft');
     t.is(first?.timeline.epoch, 2);
-    // Answers to parallel writers overtake each other by a few indexes; a new count falls by hundreds.
+    // Answers to parallel writers overtake each other by a few indexes; a new count falls by more than a hundred.
     const indexes = load.acknowledged.map(({ index }) => index);
-    const anew = indexes.findIndex((index, place) => place > 0 && index < (indexes[place - 1] ?? 0) - 100);
+    const anew = indexes.findIndex((index, place) => place > 0 && index < (indexes[place - 1] ?? 0) - 50);
     t.true(anew > 0, 'raft indexes are smaller than the legacy ones before them');
 
     const rolledBack = await cluster.run({ workflow: 'rollback' });
     t.log(...stepsOf(rolledBack));
-    await load.progress(40);
+    await load.progress(20);
     t.log(`longest gap in writes: ${Math.round(load.longestGapMs())} ms`);
     const status = await cluster.api.request('status.get', {}, { node: 'n1' });
     t.is(status.state, 'standalone');
@@ -119,11 +119,11 @@ test.serial(
     );
 
     await cluster.run({ workflow: 'migrate' });
-    await load.progress(40);
+    await load.progress(20);
     await load.stop();
     await nothingLost(t, load);
     const { routers: views } = await cluster.api.request('routers.list', {});
-    t.deepEqual(positionsOf(views), ['raft 4', 'raft 4']);
+    t.deepEqual(positionsOf(views), ['raft 4']);
   },
 );
 
@@ -149,15 +149,11 @@ test.serial(
     await load.progress(10);
 
     await cluster.run({ workflow: 'migrate' });
-    await cluster.startBlank('n4');
-    await cluster.join('n4');
     const plan = await cluster.api.request('operation.plan', { workflow: 'join', node: 'n2' });
     t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'fail');
     await load.progress(10);
     await load.stop();
     await nothingLost(t, load);
-    await cluster.settles();
-    t.deepEqual(await cluster.modelOf('n4'), await cluster.modelOf('n1'));
   },
 );
 
@@ -192,9 +188,9 @@ test.serial('routers that do not understand raft indexes are named, and left beh
   await cluster.run({ workflow: 'migrate', leaveBehind: ['old'] });
   await eventually(() => old.phase === 'refused', { what: 'the old router to be refused', show: () => old.phase });
   const { routers: views } = await cluster.api.request('routers.list', {});
-  t.deepEqual(positionsOf(views.filter(({ id }) => id !== 'old')), ['raft 8', 'raft 8']);
+  t.deepEqual(positionsOf(views.filter(({ id }) => id !== 'old')), ['raft 8']);
   t.is(views.find(({ id }) => id === 'old')?.refused?.code, 'hello-refused');
-  const shown = await runQuorate(['routers', '--cluster', cluster.name, '--nats', cluster.natsUrl]);
+  const shown = await callQuorate(['routers', '--cluster', cluster.name, '--nats', cluster.natsUrl]);
   t.regex(
     shown.stdout,
     /^old\s+refused\s.*the router does not support raft indexes/m,

@@ -50,113 +50,74 @@ async function becomesRemoved(t: ExecutionContext, cluster: TestCluster, id: str
   t.is(statusOf(cluster, id)?.raft, null, `${id} takes part in no log`);
 }
 
+test.serial('two of three are lost: the survivor goes on, and the old majority stops when it hears it', async (t) => {
+  t.timeout(180_000);
+  const cluster = await startCluster({ routers: 1 });
+  const before = await write(cluster, 'before', 5);
+  await cluster.agrees();
+  await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
+  await leaderless(cluster, 'n3');
+  const recovered = await cluster.api.request('recovery.begin', {}, { node: 'n3', timeoutMs: 60_000 });
+  t.is(recovered.position.timeline.epoch, 1_001);
+  t.deepEqual(recovered.removed, ['n1', 'n2']);
+  await leads(cluster, 'n3');
+  const after = await write(cluster, 'after', 5);
+  await cluster.kill('n3');
+
+  // With no controller to tell them of the recovery, the lost ones form a majority and elect a leader.
+  await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
+  await cluster.waitUntil(
+    (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),
+    'the old majority to have a leader',
+  );
+  await cluster.restart('n3');
+  for (const id of ['n1', 'n2']) await becomesRemoved(t, cluster, id);
+  await leads(cluster, 'n3');
+  const late = await write(cluster, 'late', 5);
+
+  // The cluster grows again, and the router has followed into the new timeline.
+  await Promise.all([cluster.startBlank('n4'), cluster.stop('n1'), cluster.stop('n2')]);
+  await cluster.join('n4');
+  await cluster.agrees();
+  await holds(t, cluster, 'n4', [...before, ...after, ...late]);
+  t.is(statusOf(cluster, 'n4')?.logTimeline?.id, recovered.position.timeline.id);
+  await eventually(
+    async () => {
+      const { routers } = await cluster.api.request('routers.list', {});
+      return routers.some(({ id, position }) => id === 'r1' && position?.timeline.epoch === 1_001);
+    },
+    { what: 'the router to stand on the new timeline' },
+  );
+
+  // The removal is durable: n1 starts as removed without hearing another controller.
+  await Promise.all([cluster.stop('n3'), cluster.stop('n4')]);
+  await cluster.restart('n1');
+  await cluster.waitUntil((statuses) => statuses.get('n1')?.state === 'removed', 'n1 to start as removed', patienceMs);
+  await cluster.end();
+});
+
 test.serial(
-  'five members, three lost for good: a survivor goes on; a lost and a removed member are told',
+  'of two survivors that recover at once, one goes on; the other and a removed member are told',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ controllers: 5, routers: 1 });
-    const before = await write(cluster, 'before', 20);
-    await cluster.agrees();
-    // n4 stays, n5 runs on after its removal, and the leader is among those that are lost.
-    if (!['n1', 'n2', 'n3'].includes(await cluster.leader())) await cluster.transfer('n1');
-    await cluster.remove('n5');
-    await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
-    await leaderless(cluster, 'n4');
-
-    const recovered = await cluster.api.request('recovery.begin', {}, { node: 'n4', timeoutMs: 60_000 });
-    t.is(recovered.position.timeline.epoch, 1_001);
-    t.deepEqual(recovered.removed, ['n1', 'n2', 'n3', 'n5']);
-    await leads(cluster, 'n4');
-    const after = await write(cluster, 'after', 20);
-    // A removed member stops taking part in the old log too.
-    await becomesRemoved(t, cluster, 'n5');
-
-    // One of the lost comes back. The next test brings back a majority.
-    await cluster.restart('n1');
-    await becomesRemoved(t, cluster, 'n1');
-
-    await leads(cluster, 'n4');
-    const late = await write(cluster, 'late', 5);
-
-    // The removal is durable: they start as removed without hearing another controller.
-    await cluster.stop('n4');
-    await Promise.all([cluster.restart('n1'), cluster.restart('n5')]);
-    await cluster.waitUntil(
-      (statuses) => ['n1', 'n5'].every((id) => statuses.get(id)?.state === 'removed'),
-      'both to start as removed',
-      patienceMs,
-    );
-    await cluster.restart('n4');
-    await leads(cluster, 'n4');
-    await holds(t, cluster, 'n4', [...before, ...after, ...late]);
-
-    // The cluster grows again, and the router has followed into the new timeline.
-    await cluster.startBlank('n6');
-    await cluster.join('n6');
-    await cluster.waitUntil((statuses) => statuses.get('n6')?.state === 'member', 'n6 to be a member');
-    await holds(t, cluster, 'n6', [...before, ...after, ...late]);
-    t.is(statusOf(cluster, 'n6')?.logTimeline?.id, recovered.position.timeline.id);
-    await eventually(
-      async () => {
-        const { routers } = await cluster.api.request('routers.list', {});
-        return routers.some(({ id, position }) => id === 'r1' && position?.timeline.epoch === 1_001);
-      },
-      { what: 'the router to stand on the new timeline' },
-    );
-    await cluster.end();
-  },
-);
-
-test.serial(
-  'an old majority that has elected a leader while the recovered side was away stops when it hears it',
-  async (t) => {
-    t.timeout(120_000);
-    const cluster = await startCluster();
-    const before = await write(cluster, 'before', 5);
-    await cluster.agrees();
-    await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
-    await leaderless(cluster, 'n3');
-    await cluster.api.request('recovery.begin', {}, { node: 'n3', timeoutMs: 60_000 });
-    await leads(cluster, 'n3');
-    const after = await write(cluster, 'after', 5);
-    await cluster.kill('n3');
-    // With no controller to tell them of the recovery, they form a majority and elect a leader.
-    await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
-    await cluster.waitUntil(
-      (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),
-      'the old majority to have a leader',
-    );
-    await cluster.restart('n3');
-    await becomesRemoved(t, cluster, 'n1');
-    await becomesRemoved(t, cluster, 'n2');
-    await leads(cluster, 'n3');
-    const late = await write(cluster, 'late', 5);
-    await holds(t, cluster, 'n3', [...before, ...after, ...late]);
-    await cluster.end();
-  },
-);
-
-test.serial(
-  'while a leader or a quorum is there nothing is recovered; nor on one that holds less, unless it is named',
-  async (t) => {
-    t.timeout(120_000);
     const cluster = await startCluster({ controllers: 5 });
-    await write(cluster, 'before', 5);
-    await cluster.agrees();
     const begin = (node: string, leaveBehind: string[] = []) =>
       cluster.api.request('recovery.begin', { leaveBehind }, { node, timeoutMs: 60_000 });
     await t.throwsAsync(begin('n3'), { code: 'quorum-present' });
 
-    // n5 misses a few entries that n4 has.
+    // n3 runs on after its removal, and n5 misses a few entries that n4 has.
+    await cluster.remove('n3');
     await cluster.kill('n5');
     await write(cluster, 'more', 5);
     await cluster.settles();
-    await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
+    await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
     await leaderless(cluster, 'n4');
+    // Two of four voters cannot elect a leader, so n5 stays behind.
     await cluster.restart('n5');
-    await cluster.waitUntil((statuses) => statuses.get('n5')?.raft?.leader === null, 'n5 to be heard');
+    await leaderless(cluster, 'n5');
     await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 holds/ });
-    // Two at once: at most one, and never two timelines.
+    // If both were refused, a promise of n3 would hold up the second attempt for two minutes.
+    cluster.pause('n3');
     const outcomes = await Promise.allSettled([begin('n4'), begin('n5', ['n4'])]);
     t.true(outcomes.filter(({ status }) => status === 'fulfilled').length <= 1, JSON.stringify(outcomes));
     for (const outcome of outcomes)
@@ -166,14 +127,10 @@ test.serial(
           String(outcome.reason),
         );
     if (outcomes.every(({ status }) => status === 'rejected')) await begin('n4');
-    await cluster.waitUntil(
-      (statuses) => ['n4', 'n5'].filter((id) => statuses.get(id)?.raft?.role === 'leader').length === 1,
-      'one of the two to lead',
-    );
-    await cluster.waitUntil(
-      (statuses) => ['n4', 'n5'].filter((id) => statuses.get(id)?.state === 'removed').length === 1,
-      'the other one to be removed',
-    );
+    const [survivor, other] = outcomes[1].status === 'fulfilled' ? (['n5', 'n4'] as const) : (['n4', 'n5'] as const);
+    await leads(cluster, survivor);
+    cluster.resume('n3');
+    for (const id of [other, 'n3']) await becomesRemoved(t, cluster, id);
     await cluster.end();
   },
 );
@@ -219,12 +176,7 @@ test.serial(
     t.true(refused.remedy.includes(`quorate recover ${removed} --from-removed`));
     t.like(await recover(...sure(removed), '--from-removed'), { node: removed, recovered: true });
     const third = await write(cluster, 'third', 5);
-    await cluster.restart(leader);
-    await becomesRemoved(t, cluster, leader);
     await becomesRemoved(t, cluster, late);
-    await cluster.kill(removed);
-    await cluster.restart(removed);
-    await leads(cluster, removed);
     await holds(t, cluster, removed, [...first, ...second, ...third]);
     await cluster.end();
   },

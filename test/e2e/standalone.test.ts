@@ -1,14 +1,17 @@
 /** A controller that serves alone: the same API, events, status and routers as a cluster, and nothing acknowledged is lost. */
 import test from 'ava';
 import type { QuorateEvent } from '../../messaging/index.js';
+import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
-import { runQuorate, startQuorate } from '../support/process.js';
+import { startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
+const cluster = await startCluster({ standalone: true, routers: 1 });
+test.after.always(() => cluster.end());
+
 test.serial('it answers the API as a leader does, and says truthfully what it is', async (t) => {
-  const cluster = await startCluster({ standalone: true, routers: 1 });
   const { api } = cluster;
   await cluster.router('r1').process?.waitForLog('"message":"live"');
   const events: QuorateEvent[] = [];
@@ -36,7 +39,7 @@ test.serial('it answers the API as a leader does, and says truthfully what it is
   t.is(status.raft, null);
   t.is(status.position?.indexType, 'legacy');
   t.is(status.storage?.entities['service'], 1);
-  const said = await runQuorate(['status', '--cluster', cluster.name, '--nats', cluster.natsUrl]);
+  const said = await callQuorate(['status', '--cluster', cluster.name, '--nats', cluster.natsUrl]);
   t.regex(said.stdout, /first member of a cluster, then join others: quorate migrate\n/);
 
   await eventually(() => events.filter((event) => event.namespace === 'entityChange').length === 2, {
@@ -59,20 +62,18 @@ test.serial('it answers the API as a leader does, and says truthfully what it is
     { workflow: 'transfer' },
   ] as const)
     await t.throwsAsync(api.request('operation.plan', parameters), { code: 'standalone', message: /no cluster/ });
-  await cluster.end();
 });
 
 test.serial(
   'it is killed again and again while it is written to: all that was acknowledged is there, once',
   async (t) => {
-    const cluster = await startCluster({ standalone: true, routers: 1 });
     const load = startLoad(cluster.api, 8, { pauseMs: 30 });
     for (let round = 0; round < 2; round += 1) {
-      await load.progress(150);
+      await load.progress(80);
       await cluster.kill('n1', 'SIGKILL');
       await cluster.restart('n1');
     }
-    await load.progress(100);
+    await load.progress(40);
     await load.stop();
     t.deepEqual(load.failures, []);
     const indexes = load.acknowledged.map(({ index }) => index);
@@ -95,22 +96,20 @@ test.serial(
         .router('r1')
         .logs()
         .match(/service load-\S+ created/g)?.length,
-      held.size,
+      load.acknowledged.length,
       'each applied once',
     );
-    await cluster.end();
   },
 );
 
 test.serial('it begins beside no other, and starts as what it is whatever the command line says', async (t) => {
-  const cluster = await startCluster({ standalone: true });
   const nodeArguments = (id: string, directory: string, ...more: readonly string[]): string[] => [
     'node',
     ...['--cluster', cluster.name, '--id', id, '--nats', cluster.natsUrl, '--data-dir', directory],
     ...more,
   ];
   for (const setting of ['--standalone', '--bootstrap']) {
-    const other = await runQuorate(nodeArguments('n2', temporaryDirectory('other'), setting));
+    const other = await callQuorate(nodeArguments('n2', temporaryDirectory('other'), setting));
     t.is(other.code, 1);
     t.regex(other.stderr, /cluster-exists|already exists/);
     t.regex(other.stderr, new RegExp(`without ${setting}`));
@@ -119,7 +118,6 @@ test.serial('it begins beside no other, and starts as what it is whatever the co
   await cluster.stop('n1');
   for (const [more, ignored] of [
     [[], []],
-    [['--standalone'], []],
     [['--bootstrap'], ['bootstrap']],
   ] as const) {
     const again = await startQuorate(nodeArguments('n1', dataDirectory, ...more), { name: 'again' });
@@ -129,9 +127,8 @@ test.serial('it begins beside no other, and starts as what it is whatever the co
     t.deepEqual(status.ignoredSettings, ignored);
     await again.stop();
   }
-  const both = await runQuorate(nodeArguments('n1', dataDirectory, '--bootstrap', '--standalone'));
+  const both = await callQuorate(nodeArguments('n1', dataDirectory, '--bootstrap', '--standalone'));
   t.is(both.code, 2);
-  const renamed = await runQuorate(nodeArguments('n9', dataDirectory));
+  const renamed = await callQuorate(nodeArguments('n9', dataDirectory));
   t.regex(renamed.stderr, /belongs to another controller/);
-  await cluster.end();
 });

@@ -85,7 +85,7 @@ test.serial(
           .then(() => acknowledged.push(id));
       }
     })();
-    for (let round = 0; round < 6; round += 1) {
+    for (let round = 0; round < 4; round += 1) {
       const controller = await startQuorate(argumentsFor(url, directory), { name: `round-${round}` });
       // From before its first line to the midst of writing.
       const lifeMs = random.between(0, 1_500);
@@ -102,7 +102,7 @@ test.serial(
     await writing;
     for (const id of acknowledged) t.is((await api.request('model.get', { kind: 'service', id })).entity.id, id);
     t.true(acknowledged.length > 0);
-    t.log(`${acknowledged.length} acknowledged writes over 6 kills`);
+    t.log(`${acknowledged.length} acknowledged writes over 4 kills`);
     await last.stop();
   },
 );

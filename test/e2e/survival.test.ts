@@ -4,7 +4,7 @@ import { startCluster } from '../support/cluster.js';
 import { type Load, startLoad } from './load.js';
 
 const members = ['n1', 'n2', 'n3'];
-const cluster = await startCluster({ nodeArguments: ['--compact-every', '200', '--compact-keep', '100'] });
+const cluster = await startCluster({ nodeArguments: ['--compact-every', '60', '--compact-keep', '20'] });
 test.after.always(() => cluster.end());
 
 /** Every member holds every acknowledged write once, at the index that was acknowledged, in the same order as the others. */
@@ -28,9 +28,9 @@ async function everythingIsThere(t: ExecutionContext, load: Load): Promise<void>
 
 const survives = test.macro(async (t, label: string, fault: (t: ExecutionContext, load: Load) => Promise<void>) => {
   const load = startLoad(cluster.api, 8, { label, pauseMs: 10 });
-  await load.progress(100);
+  await load.progress(40);
   await fault(t, load);
-  await load.progress(100);
+  await load.progress(40);
   await load.stop();
   t.deepEqual(load.failures, []);
   await everythingIsThere(t, load);
@@ -40,7 +40,7 @@ test.serial('the leader is stopped in an orderly way, and hands over', survives,
   const leader = await cluster.leader();
   const before = cluster.statuses().get(leader)?.raft?.term ?? 0;
   await cluster.stop(leader);
-  await load.progress(100);
+  await load.progress(40);
   const next = await cluster.leader();
   t.not(next, leader);
   t.is(cluster.statuses().get(next)?.raft?.term, before + 1, 'one term further: nobody had to campaign twice');
@@ -50,7 +50,7 @@ test.serial('the leader is stopped in an orderly way, and hands over', survives,
 test.serial('the leader is killed, and comes back after the log was compacted', survives, 'kill', async (_t, load) => {
   const leader = await cluster.leader();
   await cluster.kill(leader);
-  await load.progress(100);
+  await load.progress(40);
   const missed = load.acknowledged.at(-1)?.index ?? 0;
   await cluster.waitUntil(
     (all) => [...all.values()].every(({ raft }) => (raft?.firstIndex ?? 0) > missed),

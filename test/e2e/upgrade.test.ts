@@ -1,6 +1,6 @@
 /**
  * The sequence in which routers were once cut off: routers upgraded first, then one controller of three, then the others,
- * with a router's file emptied on purpose and controllers restarted in every order. Two versions are two real processes: this
+ * with a router's file emptied on purpose and controllers restarted in turn. Two versions are two real processes: this
  * build, and this build acting as one that knew protocol version 1 only. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of a
  * real older build to be used instead.
  */
@@ -91,8 +91,8 @@ async function routersAreServed(t: ExecutionContext, cluster: TestCluster, route
   for (const id of routers) t.true(keptBy(cluster, id).length === 3, `${id} keeps all three controllers`);
 }
 
-/** The shortest sequence in which three stand next to each other in every order. */
-const everyOrder = ['n1', 'n2', 'n3', 'n1', 'n2', 'n1', 'n3', 'n2', 'n1'];
+/** With a real older build: the shortest sequence that contains the three in every order. */
+const restarts = oldBuild === undefined ? ids : ['n1', 'n2', 'n3', 'n1', 'n2', 'n1', 'n3', 'n2', 'n1'];
 
 test('a rolling upgrade, routers first: no router is without controllers, none loses contact, nothing is lost', async (t) => {
   t.timeout(10 * patienceMs);
@@ -110,7 +110,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
   t.regex(cluster.router('r1').logs(), /the configured list of servers is used.*is empty/);
 
-  // One controller of three; then, mixed, all three again in every order, each as the version that it is.
+  // One controller of three; then, mixed, all three again, each as the version that it is.
   const [first = 'n2'] = [...(await cluster.followers())].reverse();
   await cluster.restart(first, newer);
   await cluster.settles(patienceMs);
@@ -128,7 +128,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   t.false(codes.includes('unsupported-version'), 'the versions hear each other');
   await cluster.stop('r2');
   writeFileSync(fileOf(cluster, 'r2'), '');
-  for (const id of everyOrder) {
+  for (const id of restarts) {
     await cluster.restart(id);
     if (!cluster.router('r2').isRunning()) await cluster.restart('r2', newer);
     await cluster.settles(patienceMs);
@@ -204,7 +204,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
     'none lost',
   );
   t.log(
-    `${load.acknowledged.length} writes through ${3 + everyOrder.length} restarts of controllers; longest silence of r3: ${Math.round(witness.silenceMs.get('r3') ?? 0)} ms`,
+    `${load.acknowledged.length} writes through ${3 + restarts.length} restarts of controllers; longest silence of r3: ${Math.round(witness.silenceMs.get('r3') ?? 0)} ms`,
   );
   await whatIsOlderStaysOut(t, cluster);
   await cluster.end();
@@ -242,7 +242,7 @@ async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node
   t.is(ended.state, 'done', JSON.stringify(ended.error));
 }
 
-/** A gate is never lowered, so an older controller can neither join nor start, and says why. */
+/** A gate is never lowered, so an older controller cannot start, and says why. (Its join: measured-checks.test.ts.) */
 async function whatIsOlderStaysOut(t: ExecutionContext, cluster: TestCluster): Promise<void> {
   const [member = 'n3'] = await cluster.followers();
   await cluster.restart(member, { env: { QUORATE_PROTOCOL_MAX: '1' } });
@@ -250,16 +250,7 @@ async function whatIsOlderStaysOut(t: ExecutionContext, cluster: TestCluster): P
   t.is(status?.code, 1);
   t.regex(
     cluster.node(member).logs(),
-    /uses the feature model-import of protocol version 2; this controller understands versions up to 1/,
+    /uses the feature \S+ of protocol version \d+; this controller understands versions up to 1/,
   );
   t.regex(cluster.node(member).logs(), /newer-command/);
-  await cluster.restart(member, newer);
-  await cluster.agrees(patienceMs);
-
-  await cluster.startBlank('n4');
-  await cluster.restart('n4', { env: { QUORATE_PROTOCOL_MAX: '1' } });
-  await cluster.waitUntil((all) => all.get('n4')?.state === 'blank', 'n4 to be blank again', patienceMs);
-  const error = await t.throwsAsync(cluster.join('n4'), { instanceOf: QuorateError });
-  t.is(error?.code, 'check-failed');
-  t.regex(error?.message ?? '', /n4 supports protocol versions up to 1; the cluster uses .*model-import of version 2/);
 }

@@ -121,8 +121,8 @@ test.serial('run again it changes nothing; what was changed meanwhile is left ou
   t.is((await two.api.request('model.get', { kind: 'service', id: 's9' })).entity.name, 'renamed');
 });
 
-test.serial('an import that is killed is run again, and goes on where it stopped', async (t) => {
-  const three = await startCluster({ controllers: 1, name: 'three', natsUrl: one.natsUrl });
+test.serial('an import into a standalone controller is killed, and goes on where it stopped', async (t) => {
+  const three = await startCluster({ standalone: true, name: 'three', natsUrl: one.natsUrl });
   await three.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
   const killed = await startQuorate(['import', inDirectory('one.yaml'), '--yes'], { env: environmentOf(three) });
   const count = async () => (await three.modelOf('n1')).length;
@@ -135,6 +135,8 @@ test.serial('an import that is killed is run again, and goes on where it stopped
   t.true(verified);
   t.true(imported <= 449 - there);
   t.is(await entitiesHashOf(three), await entitiesHashOf(one));
+  const back = json<ExportHead>(await run(three, 'export', '--file', inDirectory('three.json'), '--json'));
+  t.is(back.entitiesSha256, (await entitiesHashOf(one)) ?? '');
   await three.end();
 });
 
@@ -160,17 +162,6 @@ test.serial(
     t.deepEqual(await two.modelOf('n1'), before);
   },
 );
-
-test.serial('a controller that serves alone gives and takes the same', async (t) => {
-  const alone = await startCluster({ standalone: true, name: 'alone', natsUrl: one.natsUrl });
-  await alone.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
-  const done = await run(alone, 'import', inDirectory('one.yaml'), '--yes');
-  t.is(done.code, 0, done.stderr);
-  t.regex(done.stdout, /✔ 449 imported.*position l\d+@1/);
-  const back = json<ExportHead>(await run(alone, 'export', '--file', inDirectory('alone.json'), '--json'));
-  t.is(back.entitiesSha256, (await entitiesHashOf(one)) ?? '');
-  await alone.end();
-});
 
 test.serial('an export of OpenZiti is shown first, and then imported', async (t) => {
   const plan = await run(two, 'import', inDirectory('ziti.json'), '--dry-run');

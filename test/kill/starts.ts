@@ -6,8 +6,9 @@
 import { createApiClient } from '../../messaging/api-client.js';
 import type { NodeStatus } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
+import { callQuorate } from '../support/cli.js';
 import type { NatsServer } from '../support/nats.js';
-import { type RunningProcess, runQuorate, startQuorate, tailOf } from '../support/process.js';
+import { type RunningProcess, startQuorate, tailOf } from '../support/process.js';
 import type { Random } from '../support/random.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
@@ -67,7 +68,7 @@ export async function startTogether(options: StartsOptions): Promise<StartsRound
           await start(id, []);
           const join = ['members', 'join', id, '--cluster', name, '--nats', nats.url, '--yes'];
           // The command is refused until the controller is up, and while the machine is too busy for a voter.
-          await eventually(async () => (await runQuorate(join, { timeoutMs: beginsWithinMs })).code === 0, {
+          await eventually(async () => (await callQuorate(join, { timeoutMs: beginsWithinMs })).code === 0, {
             what: `${id} to be joined`,
             timeoutMs: beginsWithinMs,
           });

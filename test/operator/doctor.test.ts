@@ -10,7 +10,6 @@ import { entriesFrom } from '../storage/raft-store-contract.js';
 import { begin, write } from '../storage/storage-contract.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { runQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
 
@@ -84,7 +83,7 @@ test('a member that was killed is well, and would start as one', async (t) => {
 
 test('so is one that was stopped, for people too', async (t) => {
   t.deepEqual((await examine(copyOf(stopped))).named('fail'), []);
-  const { code, stdout } = await runQuorate(['doctor', '--data-dir', copyOf(stopped)]);
+  const { code, stdout } = await callQuorate(['doctor', '--data-dir', copyOf(stopped)]);
   t.is(code, 0);
   t.regex(stdout, /✔ It would start as a member/);
   t.regex(stdout, /nothing is wrong\n$/);
@@ -161,7 +160,7 @@ test('where nobody else holds the model it says how to go on with what is whole,
     const words = execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' })
       .trimEnd()
       .split('\n');
-    const { code, stderr } = await runQuorate([...words, ...more], { timeoutMs: 60_000 });
+    const { code, stderr } = await callQuorate([...words, ...more], { timeoutMs: 60_000 });
     t.is(code, 0, `${line}: ${stderr}`);
     return stderr;
   };
@@ -295,9 +294,9 @@ test('a snapshot that was on its way in', async (t) => {
 test('it refuses while a process has the directory, and where there is none', async (t) => {
   const directory = copyOf(stopped);
   const lock = lockDirectory(directory);
-  const inUse = await runQuorate(['doctor', '--data-dir', directory]);
+  const inUse = await callQuorate(['doctor', '--data-dir', directory]);
   t.is(inUse.code, 1);
   t.regex(inUse.stderr, /data-dir-locked/);
   lock.release();
-  t.is((await runQuorate(['doctor', '--data-dir', join(directory, 'nowhere')])).code, 2);
+  t.is((await callQuorate(['doctor', '--data-dir', join(directory, 'nowhere')])).code, 2);
 });

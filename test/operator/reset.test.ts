@@ -73,7 +73,7 @@ test('it says what is there, and moves it away whole', async (t) => {
   const directory = copyOf(killed);
   const before = bytesOf(directory, besides);
   t.is(startOf(directory), 'start-member');
-  const { code, stdout } = await runQuorate([
+  const { code, stdout } = await callQuorate([
     ...['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1', '--json'],
   ]);
   t.is(code, 0);
@@ -107,7 +107,7 @@ test('--no-backup leaves nothing but the snapshots that were there', async (t) =
   mkdirSync(join(directory, 'backups'), { recursive: true });
   writeFileSync(join(directory, 'backups', 'mine.snapshot'), 'mine');
   const args = ['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1', '--no-backup', '--json'];
-  const { code, stdout } = await runQuorate(args);
+  const { code, stdout } = await callQuorate(args);
   t.is(code, 0);
   t.is(JSON.parse(stdout).backup, null);
   t.deepEqual(Object.keys(bytesOf(directory)), ['backups', 'backups/mine.snapshot', 'lock.db']);

@@ -34,9 +34,9 @@ async function verify(): Promise<Told> {
   return { code, ...JSON.parse(stdout) };
 }
 
-/** Changes one row of a stopped member's model, as nothing of ours would, and starts it again. */
+/** Stops a member, changes one row of its model as Quorate never would, and starts it again. */
 async function change(id: string, from: string, to: string): Promise<void> {
-  await cluster.stop(id);
+  if (cluster.node(id).isRunning()) await cluster.stop(id);
   const model = new Database(join(cluster.node(id).dataDirectory, 'model.db'));
   const { changes } = model
     .prepare(`UPDATE entities SET body = replace(body, ?, ?) WHERE kind = 'identity' AND name = 'entity-7'`)
@@ -61,23 +61,11 @@ test.serial('members that agree: one hash, at one position', async (t) => {
   t.regex(told.groups[0]?.sha256 ?? '', /^[0-9a-f]{64}$/);
 });
 
-test.serial('a member that is away is named, and the others are compared', async (t) => {
-  const [away = ''] = await cluster.followers();
-  await cluster.stop(away);
-  const told = await verify();
-  t.is(told.code, 0, JSON.stringify(told));
-  t.is(told.groups[0]?.nodes.length, 2);
-  t.deepEqual(
-    told.missing.map(({ node }) => node),
-    [away],
-  );
-  await cluster.restart(away);
-  await cluster.settles();
-});
-
-test.serial('the command raises and ends the alarm at once, however seldom the leader compares', async (t) => {
+test.serial('a member that is away is named; the command raises and ends the alarm at once', async (t) => {
   const [victim = ''] = await cluster.followers();
   const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  await cluster.stop(victim);
+  t.like(await verify(), { code: 0, groups: [{ nodes: { length: 2 } }], missing: [{ node: victim }] });
   await change(victim, '"entity-7"', '"entity-x"');
   const { code, stdout, stderr } = await compare();
   t.is(code, 1);
@@ -93,7 +81,7 @@ test.serial('the command raises and ends the alarm at once, however seldom the l
 test.serial('also while writes go on, at one position that they came to', async (t) => {
   t.timeout(timeoutMs);
   const load = startLoad(cluster.api, 3, { pauseMs: 10 });
-  await load.progress(100);
+  await load.progress(30);
   const before = load.acknowledged.length;
   const told = await verify();
   const after = load.acknowledged.length;

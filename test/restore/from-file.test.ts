@@ -7,7 +7,7 @@ import { otherModel } from '../storage/restore-contract.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
-import { type FinishedProcess, runQuorate, startQuorate } from '../support/process.js';
+import { type FinishedProcess, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { createServices, sameHashes } from './support.js';
@@ -55,7 +55,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   await refused(restore(file, '--from', file), 2, /more than one source/);
   const configured = { env: { QUORATE_BOOTSTRAP: 'true' }, timeoutMs: slowMs };
   const args = ['restore', '--from', file, '--id', 'ctrl1', '--data-dir', directory, '--nats', natsUrl];
-  await refused(runQuorate(args, configured), 2, /more than one source .*bootstrap/);
+  await refused(callQuorate(args, configured), 2, /more than one source .*bootstrap/);
 
   const dry = await begin(file, '--dry-run', '--json');
   t.is(dry.code, 0, dry.stderr);
@@ -77,7 +77,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
     '--bootstrap',
   ]);
   await api.request('model.list', { kind: 'service' }, { timeoutMs: slowMs });
-  const beside = await runQuorate(start.split(' '), { timeoutMs: slowMs });
+  const beside = await callQuorate(start.split(' '), { timeoutMs: slowMs });
   t.is(beside.code, 1);
   t.regex(beside.stderr, /the cluster burned already exists: ctrl9 .*\(cluster-exists\)/);
   await other.kill();
@@ -109,7 +109,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
       ['no-such-cluster', 'ok'],
     ],
   );
-  const joined = await runQuorate(['members', 'join', 'ctrl2', '--yes', '--cluster', cluster, '--nats', natsUrl], {
+  const joined = await callQuorate(['members', 'join', 'ctrl2', '--yes', '--cluster', cluster, '--nats', natsUrl], {
     timeoutMs: slowMs,
   });
   t.is(joined.code, 0, joined.stderr);

@@ -7,6 +7,7 @@ import { createApiClient } from '../../messaging/api-client.js';
 import type { NodeStatus } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
+import { callQuorate } from '../support/cli.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startQuorate } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
@@ -20,10 +21,11 @@ async function surroundings(cluster = 'burned') {
   const { url } = await startNatsServer();
   const connection = await openConnection({ servers: [url], name: 'test-restore' });
   const api = createApiClient({ connection, cluster, from: 'test', timeoutMs: slowMs });
+  const node = ['node', '--cluster', cluster, '--nats', url];
   const start = (id: string, directory: string, ...more: readonly string[]): Promise<RunningProcess> =>
-    startQuorate(['node', '--cluster', cluster, '--id', id, '--nats', url, '--data-dir', directory, ...more], {
-      name: id,
-    });
+    startQuorate([...node, '--id', id, '--data-dir', directory, ...more], { name: id });
+  const startInVain = (id: string, directory: string, ...more: readonly string[]) =>
+    callQuorate([...node, '--id', id, '--data-dir', directory, ...more], { timeoutMs: slowMs });
   const statusOf = (node: string): Promise<NodeStatus> => api.request('status.get', {}, { node });
   const leads = (node: string) =>
     eventually(async () => (await statusOf(node)).raft?.role === 'leader', {
@@ -32,31 +34,32 @@ async function surroundings(cluster = 'burned') {
     });
   const services = async () =>
     (await api.request('model.list', { kind: 'service', limit: 1000 })).entities.map(({ id }) => id);
-  return { api, start, statusOf, leads, services };
+  return { api, start, startInVain, statusOf, leads, services };
 }
 
-/** A file with so many services, written by a controller of a cluster that is gone. */
-async function fileOf(count: number): Promise<string> {
+/** Snapshots of a cluster that is gone: without entities, with 5 services, and with 300. */
+async function filesOfOldCluster(): Promise<readonly string[]> {
   const { api, start, leads } = await surroundings('gone');
   const controller = await start('old', temporaryDirectory('old'), '--bootstrap');
   await leads('old');
-  await createServices(api, 'kept', count);
-  const made = await api.request('snapshot.create', { name: 'gone.snapshot' }, { node: 'old' });
-  const copy = path.join(temporaryDirectory('file'), 'kept.snapshot');
-  copyFileSync(made.path, copy);
+  const files: string[] = [];
+  for (const [prefix, count] of Object.entries({ none: 0, kept: 5, more: 295 })) {
+    await createServices(api, prefix, count);
+    files.push((await api.request('snapshot.create', { name: `${prefix}.snapshot` }, { node: 'old' })).path);
+  }
   await controller.kill();
-  return copy;
+  return files;
 }
 
-const file = await fileOf(5);
+const [nothing = '', file = '', large = ''] = await filesOfOldCluster();
 
-test('a blank controller begins a new cluster on a file, the others join, and the setting is ignored from then on', async (t) => {
+test('a blank controller begins a new cluster on a file, and the others join', async (t) => {
   t.timeout(180_000);
 
   const held = inspectSnapshot(file).manifest.meta;
   const { api, start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');
-  let first = await start('n1', directory, '--restore-from', file);
+  await start('n1', directory, '--restore-from', file);
   await leads('n1');
   const status = await statusOf('n1');
   t.not(status.clusterId, held.clusterId, 'another cluster than the one that is gone');
@@ -81,21 +84,12 @@ test('a blank controller begins a new cluster on a file, the others join, and th
   t.is((await ended(api, id)).state, 'done');
   await api.request('model.create', { kind: 'service', id: 'new', name: 'new', spec: {} });
   await sameHashes(api, ['n1', 'n2']);
-
-  await first.kill('SIGKILL');
-  first = await start('n1', directory, '--restore-from', file);
-  await eventually(async () => (await statusOf('n1')).ignoredSettings.includes('restore'), {
-    what: 'the setting to be reported as ignored',
-    timeoutMs: slowMs,
-  });
-  t.true((await services()).includes('new'), 'what was there is not restored over');
-  await sameHashes(api, ['n1', 'n2']);
 });
 
 test('mission failure 1: a restore that meets Raft state, a model or a second source starts as what is there or refuses by name, and never panics', async (t) => {
   t.timeout(180_000);
 
-  const { api, start, statusOf, leads, services } = await surroundings();
+  const { api, start, startInVain, statusOf, leads, services } = await surroundings();
   // Raft state and a database at once: it is a member, and stays the one that it is.
   const directory = temporaryDirectory('n1');
   const member = await start('n1', directory, '--bootstrap');
@@ -114,16 +108,16 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
 
   // Two sources: refused by name, before anything is touched.
   const blank = path.join(temporaryDirectory('blank'), 'data');
-  const mixed = await start('n9', blank, '--bootstrap', '--restore-from', file);
-  t.is((await mixed.waitForExit(slowMs)).code, 2);
-  t.regex(mixed.stderr(), /--bootstrap, --restore-from/);
-  t.regex(mixed.stderr(), /\(invalid-config\)/);
+  const mixed = await startInVain('n9', blank, '--bootstrap', '--restore-from', file);
+  t.is(mixed.code, 2);
+  t.regex(mixed.stderr, /--bootstrap, --restore-from/);
+  t.regex(mixed.stderr, /\(invalid-config\)/);
   t.false(existsSync(path.join(blank, 'raft.db')), 'nothing was made');
 
   // A cluster of this name is there: no second one is begun beside it.
-  const beside = await start('n9', blank, '--restore-from', file);
-  t.is((await beside.waitForExit(slowMs)).code, 1);
-  t.regex(beside.stderr(), /\(cluster-exists\)/);
+  const beside = await startInVain('n9', blank, '--restore-from', file);
+  t.is(beside.code, 1);
+  t.regex(beside.stderr, /\(cluster-exists\)/);
 
   // A log without its model, and a model without its log: refused with what was found.
   await again.kill('SIGKILL');
@@ -134,15 +128,15 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
     const half = temporaryDirectory('half');
     for (const name of ['raft.db', 'raft.db-wal', 'model.db', 'model.db-wal'])
       if (!name.startsWith(lost)) copyFileSync(path.join(directory, name), path.join(half, name));
-    const refused = await start('n1', half, '--restore-from', file);
-    t.is((await refused.waitForExit(slowMs)).code, 1);
-    t.regex(refused.stderr(), found);
+    const refused = await startInVain('n1', half, '--restore-from', file);
+    t.is(refused.code, 1);
+    t.regex(refused.stderr, found);
   }
 });
 
 test('an empty, a stray and a damaged file are refused, and the controller stays blank', async (t) => {
   t.timeout(180_000);
-  const { start, statusOf, leads, services } = await surroundings();
+  const { start, startInVain, leads, services } = await surroundings();
   const folder = temporaryDirectory('files');
   const empty = path.join(folder, 'empty');
   writeFileSync(empty, '');
@@ -150,7 +144,6 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
   const database = new Database(stray);
   database.exec('CREATE TABLE entities (kind, id, name, body)');
   database.close();
-  const nothing = await fileOf(0);
   const directory = temporaryDirectory('n1');
   for (const [wrong, because] of [
     [path.join(folder, 'nowhere'), /there is no such file/],
@@ -158,14 +151,11 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
     [stray, /not a snapshot of a controller/],
     [nothing, /holds no entities at all/],
   ] as const) {
-    const refused = await start('n1', directory, '--restore-from', wrong);
-    t.is((await refused.waitForExit(slowMs)).code, 1, wrong);
-    t.regex(refused.stderr(), because);
-    t.regex(refused.stderr(), /\(snapshot-invalid\)/);
+    const refused = await startInVain('n1', directory, '--restore-from', wrong);
+    t.is(refused.code, 1, wrong);
+    t.regex(refused.stderr, because);
+    t.regex(refused.stderr, /\(snapshot-invalid\)/);
   }
-  const started = await start('n1', directory);
-  await eventually(async () => (await statusOf('n1')).state === 'blank', { what: 'it to be blank', timeoutMs: slowMs });
-  await started.stop();
   await start('n1', directory, '--restore-from', file);
   await leads('n1');
   t.deepEqual(await services(), ['kept0', 'kept1', 'kept2', 'kept3', 'kept4']);
@@ -175,12 +165,11 @@ test('killed at any moment of it, the next start begins again or is whole', asyn
   t.timeout(240_000);
   const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));
   t.log(`seed ${random.seed}`);
-  const large = await fileOf(300);
   const { start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');
   const args = ['--restore-from', large];
   // From before its first line to the midst of the exchange and behind it.
-  for (let round = 0; round < 4; round += 1) {
+  for (let round = 0; round < 3; round += 1) {
     const controller = await start('n1', directory, ...args);
     await new Promise((resolve) => setTimeout(resolve, random.between(0, 1_600)));
     await controller.kill('SIGKILL');

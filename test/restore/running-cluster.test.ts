@@ -1,4 +1,4 @@
-/** Restore into a running cluster of real processes. */
+/** `quorate restore` into a running cluster of real processes. Under load: under-way.test.ts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -7,57 +7,9 @@ import type { Operation, OperationPlan } from '../../messaging/index.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
-import { createServices, fileAt, sameHashes, servicesOf, stage } from './support.js';
+import { createServices, sameHashes, servicesOf } from './support.js';
 
-test.serial('the model of a file takes the place of the present one on all members, on a new timeline', async (t) => {
-  t.timeout(120_000);
-  const cluster = await startCluster();
-  const { api } = cluster;
-  await createServices(api, 'kept', 20);
-  await cluster.agrees();
-  const leader = await cluster.leader();
-  const made = await api.request('snapshot.create', { name: 'good.snapshot' }, { node: leader });
-  await createServices(api, 'lost', 10);
-  await api.request('model.update', { kind: 'service', id: 'kept0', patch: { tags: { changed: 'yes' } } });
-  await api.request('model.delete', { kind: 'service', id: 'kept1' });
-  const before = (await api.request('status.get', {}, { node: leader })).position;
-  const parameters = await stage(api, fileAt(made.path));
-  await cluster.waitUntil(
-    (statuses) => statuses.get(leader)?.gates.includes('model-restore') === true,
-    'all members to be known to understand a restore',
-  );
-  const plan = await api.request('operation.plan', parameters);
-  t.true(plan.mayRun, JSON.stringify(plan.findings));
-  t.regex(
-    plan.findings.find(({ check }) => check === 'what-is-lost')?.sentence ?? '',
-    /^Restores 1, changes 1, deletes 10 \(12 services\)$/,
-  );
-  t.is(plan.confirmation, 'test');
-  const operation = await cluster.run(parameters);
-  t.log(operation.steps.map(({ step, detail }) => `${step}: ${detail}`));
-  t.log(operation.verifications.map(({ step, detail }) => `${step}: ${detail}`));
-  await cluster.agrees();
-  for (const id of ['n1', 'n2', 'n3']) {
-    const services = await servicesOf(cluster, id);
-    t.is(services.length, 20);
-    t.true(services.every((each) => each.startsWith('kept')));
-    const { position } = await api.request('status.get', {}, { node: id });
-    t.is(position?.timeline.epoch, (before?.timeline.epoch ?? 0) + 1);
-    t.true((position?.index ?? 0) > (before?.index ?? 0), 'indexes never go back');
-  }
-  await sameHashes(api, ['n1', 'n2', 'n3']);
-  await createServices(api, 'after', 5);
-  await sameHashes(api, ['n1', 'n2', 'n3']);
-
-  // A member that was lost for good before a restore stays on the old timeline, and can still be removed.
-  const [lost = ''] = await cluster.followers();
-  await cluster.kill(lost);
-  await cluster.run(await stage(api, fileAt(made.path)));
-  t.is((await cluster.remove(lost)).state, 'done');
-  await cluster.end();
-});
-
-test.serial('quorate restore: from a file in hand and from a controller; what it asks, refuses and says', async (t) => {
+test('quorate restore: from a file in hand and from a controller; what it asks, refuses and says', async (t) => {
   t.timeout(120_000);
   const cluster = await startCluster();
   const { api } = cluster;
@@ -68,6 +20,8 @@ test.serial('quorate restore: from a file in hand and from a controller; what it
   const [follower = ''] = await cluster.followers();
   const { path: file } = await api.request('snapshot.create', { name: 'good.snapshot' }, { node: follower });
   await createServices(api, 'lost', 4);
+  await api.request('model.update', { kind: 'service', id: 'kept0', patch: { tags: { changed: 'yes' } } });
+  await api.request('model.delete', { kind: 'service', id: 'kept1' });
 
   const empty = path.join(temporaryDirectory('files'), 'empty');
   writeFileSync(empty, '');
@@ -89,18 +43,26 @@ test.serial('quorate restore: from a file in hand and from a controller; what it
     t.regex(refused.stderr, /\(snapshot-invalid\)/);
     t.notRegex(refused.stderr, /incoming\.db/, 'not a name that only the leader knows');
   }
-  for (const args of [[file, '--yes'], [file, '--yes', '--i-understand', 'another'], [file]]) {
+  for (const args of [
+    [file, '--yes'],
+    [file, '--yes', '--i-understand', 'another'],
+  ]) {
     const refused = await run(...args);
     t.is(refused.code, 1);
     t.regex(refused.stderr, /\(not-confirmed\)/);
   }
-  t.is((await servicesOf(cluster, follower)).length, 7, 'nothing has changed');
+  t.is((await servicesOf(cluster, follower)).length, 6, 'nothing has changed');
 
   const planned = await run(file, '--dry-run', '--json');
   t.is(planned.code, 0, planned.stderr);
   const plan = JSON.parse(planned.stdout) as OperationPlan;
   t.is(plan.mayRun, true, planned.stdout);
-  t.is((await servicesOf(cluster, follower)).length, 7);
+  t.is(plan.confirmation, cluster.name);
+  t.is(
+    plan.findings.find(({ check }) => check === 'what-is-lost')?.sentence,
+    'Restores 1, changes 1, deletes 4 (6 services)',
+  );
+  t.is((await servicesOf(cluster, follower)).length, 6);
 
   const done = await run(file, '--yes', '--i-understand', cluster.name);
   t.is(done.code, 0, done.stderr);
@@ -108,11 +70,18 @@ test.serial('quorate restore: from a file in hand and from a controller; what it
   t.deepEqual(await servicesOf(cluster, follower), ['kept0', 'kept1', 'kept2']);
 
   await createServices(api, 'later', 2);
+  await sameHashes(api, ['n1', 'n2', 'n3']);
+  for (const { position } of cluster.statuses().values()) t.is(position?.timeline.epoch, 2);
+
+  // A member that was lost for good before a restore stays on the old timeline, and can still be removed.
+  const lost = (await cluster.followers()).find((id) => id !== follower) ?? '';
+  await cluster.kill(lost);
   const again = await run('good.snapshot', '--node', follower, '--yes', '--i-understand', cluster.name, '--json');
   t.is(again.code, 0, again.stderr);
   t.is((JSON.parse(again.stdout) as Operation).state, 'done');
   await cluster.agrees();
   t.deepEqual(await servicesOf(cluster, follower), ['kept0', 'kept1', 'kept2']);
+  t.is((await cluster.remove(lost)).state, 'done');
   const outside = await run('../raft.db', '--node', follower, '--yes', '--i-understand', cluster.name);
   t.regex(outside.stderr, /must be a file name/);
   await cluster.end();

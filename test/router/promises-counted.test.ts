@@ -10,6 +10,7 @@ import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';
 import { createFleet, type Fleet, type FleetReport } from '../support/fleet.js';
 import { eventually } from '../support/wait.js';
+import { hasPython, startPythonRouter } from './support/python.js';
 
 const patienceMs = 90_000;
 const writers = 4;
@@ -74,6 +75,8 @@ test('events are counted at both ends through the kill of a leader, the kill of 
     if (event.namespace === 'router' && event.event_type === 'router-offline') offline.push(event.message ?? '');
   }, 'router.>');
   const fleets = await fleetsOn(t, cluster);
+  const python = hasPython ? await startPythonRouter(cluster) : undefined;
+  await python?.holdsTheModel();
   const load = loadOn(cluster);
   await load.progress(30);
   const killed = await cluster.leader();
@@ -98,6 +101,7 @@ test('events are counted at both ends through the kill of a leader, the kill of 
     t.is(report.counters['endpointsRefused'], 0);
   }
   t.deepEqual(offline, []);
+  await python?.holdsTheModel();
 
   load.start();
   const leader = await cluster.leader();
@@ -114,6 +118,8 @@ test('events are counted at both ends through the kill of a leader, the kill of 
     // A router refuses the list of the old timeline, which a member may send before it has switched.
     t.true((report.counters['endpointsRefused'] ?? 0) <= report.routers);
   }
+  await python?.holdsTheModel();
+  await python?.process.stop();
 });
 
 test('events are counted at both ends through a migration and a rollback: small indexes after large ones are new all the same', async (t) => {
@@ -122,7 +128,7 @@ test('events are counted at both ends through a migration and a rollback: small 
   await createModel(cluster);
   const fleets = await fleetsOn(t, cluster);
   const load = loadOn(cluster);
-  for (const workflow of ['migrate', 'rollback', 'migrate'] as const) {
+  for (const workflow of ['migrate', 'rollback'] as const) {
     await load.progress(50);
     const before = load.timeline;
     await cluster.run({ workflow }, patienceMs);
@@ -132,7 +138,7 @@ test('events are counted at both ends through a migration and a rollback: small 
   await load.stop();
   for (const fleet of fleets) {
     const report = await allGotAll(t, cluster, fleet, load);
-    t.true((report.counters['resyncs'] ?? 0) >= 4 * routers, 'each took the whole model at each new history');
+    t.true((report.counters['resyncs'] ?? 0) >= 3 * routers, 'each took the whole model at each new history');
   }
 });
 

@@ -53,24 +53,6 @@ test('a follower reads one event in each interval, and so knows how far events w
   stop();
 });
 
-test('a leader that steps down names the last change that it published', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
-  t.teardown(() => cluster.end());
-  const lost: (number | undefined)[] = [];
-  const heard: number[] = [];
-  cluster.api.watchEvents((event) => {
-    if (event.namespace === 'entityChange') heard.push(event.position.index);
-    if (event.namespace === 'cluster' && event.eventType === 'leadership.lost') lost.push(event.publishedIndex);
-  });
-  const create = (name: string) =>
-    cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs: 30_000 });
-  await Promise.all(['a', 'b', 'c'].map(create));
-  await cluster.transfer();
-  const { position } = await create('last');
-  await eventually(() => heard.includes(position.index), { what: 'the last event' });
-  t.is(lost[0], heard[2]);
-});
-
 test('an event that is lost with the connection of the leader is published again', async (t) => {
   const nats = await startNatsServer();
   const proxy = await startLaneProxy(nats.port);

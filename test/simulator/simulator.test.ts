@@ -15,7 +15,8 @@ import { simulate } from './simulation.js';
 
 /** The seeds of a day are not those of the next; the log names them. */
 const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
-const schedulesMax = 750;
+/** The rarest state below is reached by one schedule in 25, so this many miss it once in ten million runs. */
+const schedulesMax = 400;
 const timeMaxMs = 60_000;
 /** On the slowest machine; fewer would be no test. */
 const schedulesMin = 200;

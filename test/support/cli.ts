@@ -5,19 +5,26 @@ import type { FinishedProcess, ProcessOptions } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';
 import { within } from './wait.js';
 
-/** Like `runQuorate`, for commands that end by themselves, and use neither standard input nor the working directory. */
+/**
+ * Like `runQuorate`, for commands that end by themselves and do not read standard input. `cwd` changes the working directory
+ * of the whole process meanwhile, so only serial tests may give it.
+ */
 export async function callQuorate(
   args: readonly string[],
-  { env, timeoutMs }: Pick<ProcessOptions, 'env'> & { readonly timeoutMs?: number } = {},
+  { env, cwd, timeoutMs }: Pick<ProcessOptions, 'env' | 'cwd'> & { readonly timeoutMs?: number } = {},
 ): Promise<FinishedProcess> {
   const written = { stdout: '', stderr: '' };
+  const cwdBefore = process.cwd();
+  if (cwd !== undefined) process.chdir(cwd);
   const running = runCli(args, {
     stdin: process.stdin,
     stdout: { write: (text) => (written.stdout += text) },
     stderr: { write: (text) => (written.stderr += text) },
-    env: { XDG_CONFIG_HOME: temporaryDirectory('config'), ...env },
+    env: { QUORATE_HTTP: 'off', XDG_CONFIG_HOME: temporaryDirectory('config'), ...env },
   });
-  const code = await within(running, `the end of quorate ${args.join(' ')}`, timeoutMs);
+  const code = await within(running, `the end of quorate ${args.join(' ')}`, timeoutMs).finally(() =>
+    process.chdir(cwdBefore),
+  );
   if (code === 0 && args.includes('--json')) checkJsonShape(args, written.stdout);
   return { code, signal: null, ...written };
 }

@@ -38,10 +38,11 @@ export interface RecoveryOptions {
   readonly status: () => NodeStatus;
   /** Stops all parts that serve or write. */
   readonly pause: () => void;
-  /** Serves again as a member, with the present contents of storage. */
+  /** Ends the controller. */
   readonly fatal: (error: unknown) => void;
   /** Makes ids of timelines; default: `randomUUID`. */
   readonly newId?: () => string;
+  /** Serves again as a member, with the present contents of storage. */
   readonly resume: (outcome: 'recovered' | 'as-before') => void;
 }
 
@@ -114,8 +115,12 @@ export class Recovery {
   #take(by: string): void {
     const { clock, nodeId } = this.#options;
     const held = this.#claim;
-    if (held !== undefined && held.by !== by && clock.monotonicMs() < held.untilMs)
-      throw new QuorateError('recovery-running', `${nodeId} has already agreed to the recovery of ${held.by}`);
+    const leftSeconds = Math.ceil(((held?.untilMs ?? 0) - clock.monotonicMs()) / 1_000);
+    if (held !== undefined && held.by !== by && leftSeconds > 0) {
+      // The promise outlasts a recovery that was refused, so the operator has to know when it ends.
+      const promise = `${nodeId} has already agreed to the recovery of ${held.by}`;
+      throw new QuorateError('recovery-running', `${promise}, and agrees to no other for ${leftSeconds} s`);
+    }
     if (held?.by === nodeId && by === nodeId) throw new QuorateError('recovery-running');
     this.#claim = { by, untilMs: clock.monotonicMs() + claimMs };
   }
