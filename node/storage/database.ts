@@ -127,6 +127,22 @@ export function openReadOnly(path: string): Connection {
   return translate(path, () => new Database(path, { timeout: busyTimeoutMs, readonly: true, fileMustExist: true }));
 }
 
+/**
+ * Lets SQLite roll back a journal that a killed process left behind. SQLite keeps one while it switches a new or installed
+ * database to its write-ahead log. The journal holds no data of ours, but a read-only connection cannot get past it.
+ */
+export function rollBackJournal(path: string): void {
+  if (sizeOf(`${path}-journal`) === 0) return;
+  translate(path, () => {
+    const database = new Database(path, { timeout: busyTimeoutMs, fileMustExist: true });
+    try {
+      schemaVersionOf(database);
+    } finally {
+      database.close();
+    }
+  });
+}
+
 export function schemaVersionOf(database: Connection): number {
   return Number(database.pragma('user_version', { simple: true }));
 }

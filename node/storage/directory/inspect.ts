@@ -1,7 +1,6 @@
 /**
  * Inspects a data directory without changing it. `decideStart` decides from these facts, and `quorate doctor` reports them.
- * Nothing here creates, migrates, repairs or checkpoints. (To read a database with a remaining write-ahead log, SQLite needs
- * its index file `-shm` beside it, which holds no data; a newly created one is removed again.)
+ * Nothing here creates, migrates, repairs or checkpoints, apart from the side files that SQLite needs to read (see `reading`).
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +14,7 @@ import {
   type Connection,
   missingTables,
   openReadOnly,
+  rollBackJournal,
   type Schema,
   schemaVersionOf,
   tableNames,
@@ -245,8 +245,9 @@ export function modelFiguresOf(directory: string): Pick<Held, 'entities' | 'last
   }));
 }
 
-/** Removes side files that SQLite created only to read the database. */
+/** Reads a database, and removes the side files that SQLite created only for that. */
 function reading<Result>(path: string, work: (database: Connection) => Result): Result {
+  rollBackJournal(path);
   const missing = ['-shm', '-wal'].filter((suffix) => !existsSync(path + suffix));
   const database = openReadOnly(path);
   try {
