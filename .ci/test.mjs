@@ -6,6 +6,7 @@ import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { root } from './lib/say.mjs';
+import { testFiles } from './lib/test-files.mjs';
 
 const passedLine = /^\s*(\d+) tests? passed/;
 const passedTest = /^\s*✔ /;
@@ -19,9 +20,10 @@ function count(lines, pattern) {
 
 const toBuilt = (argument) =>
   /^(\.\/)?test\/.*\.tsx?$/.test(argument) ? path.join('dist', argument.replace(/\.tsx?$/, '.js')) : argument;
+const given = process.argv.slice(2).map(toBuilt);
 const ava = spawn(
   process.execPath,
-  [path.join(root, 'node_modules/ava/entrypoints/cli.mjs'), ...process.argv.slice(2).map(toBuilt)],
+  [path.join(root, 'node_modules/ava/entrypoints/cli.mjs'), ...(given.length > 0 ? given : testFiles())],
   {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -16,8 +16,8 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
-/** The free space that a join requires, and the space left afterwards. */
-const joinBytes = 300 << 20;
+/** With this much room, a controller lays out its write-ahead log in advance, and the doctor finds enough free space. */
+const roomyBytes = 300 << 20;
 const diskBytes = 24 << 20;
 const timeoutMs = 90_000;
 const said: Record<string, unknown> = {};
@@ -27,12 +27,12 @@ interface OnSmallDisks {
   readonly disks: ReadonlyMap<string, SmallDisk>;
 }
 
-async function clusterOnSmallDisks(more: ClusterOptions): Promise<OnSmallDisks> {
+async function clusterOnSmallDisks(more: ClusterOptions, firstBytes: number): Promise<OnSmallDisks> {
   const disks = new Map<string, SmallDisk>();
   const options = {
     ...more,
     directoryOf: (id: string) => {
-      const disk = new SmallDisk(path.join(temporaryDirectory(id), 'disk'), joinBytes);
+      const disk = new SmallDisk(path.join(temporaryDirectory(id), 'disk'), firstBytes);
       disks.set(id, disk);
       return path.join(disk.directory, 'data');
     },
@@ -97,8 +97,7 @@ async function writeUntilRefused(cluster: TestCluster, isEnough: (code: string) 
 
 async function doctorIsContent({ cluster, disks }: OnSmallDisks): Promise<void> {
   for (const [id, disk] of disks) {
-    // This step requires free space too.
-    disk.resize(joinBytes);
+    disk.resize(roomyBytes);
     await cluster.stop(id);
     const { code, stdout } = await callQuorate(['doctor', '--data-dir', cluster.node(id).dataDirectory]);
     assert.equal(code, 0, `${id}: ${stdout}`);
@@ -335,7 +334,7 @@ async function restoreWithoutRoom(
 /** The disk is full when the restored model is to take its place: that member ends, says why, and goes on when there is room. */
 async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   const { cluster, disks } = all;
-  for (const disk of disks.values()) disk.resize(joinBytes);
+  for (const disk of disks.values()) disk.resize(roomyBytes);
   const services = async (id: string) => (await cluster.modelOf(id)).map((entity) => entity.id);
   for (let number = 0; number < 50; number += 1) await write(cluster, `kept-${number}`, timeoutMs, 40_000);
   await cluster.agrees();
@@ -351,7 +350,7 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   const [one = ''] = await restoreWithoutRoom(all, file, (await cluster.followers()).slice(0, 1));
   const first = await ended(cluster.api, `without-room-${one}`, timeoutMs);
   assert.equal(first.state, 'done', JSON.stringify(first.error));
-  disks.get(one)?.resize(joinBytes);
+  disks.get(one)?.resize(roomyBytes);
   await cluster.restart(one);
   await cluster.agrees(timeoutMs);
   assert.deepEqual(await services(one), expected);
@@ -360,7 +359,7 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   await write(cluster, 'lost-2', timeoutMs);
   await restoreWithoutRoom(all, file, [...disks.keys()]);
   for (const [id, disk] of disks) {
-    disk.resize(joinBytes);
+    disk.resize(roomyBytes);
     const { position } = inspectDirectory(cluster.node(id).dataDirectory).model.meta ?? {};
     assert.equal(position?.timeline.epoch, 2, `${id} stands before the restore`);
   }
@@ -377,18 +376,17 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
 const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
 /** The parts of a scenario run in turn on one cluster. */
 const scenarios = {
-  cluster: {
-    options: { nodeArguments: ['--http', '127.0.0.1:0'] },
-    parts: [leaderIsFull, oneAfterTheOther, modelIsFull],
-  },
+  leader: { options: {}, firstBytes: diskBytes, parts: [leaderIsFull, modelIsFull] },
+  all: { options: { nodeArguments: ['--http', '127.0.0.1:0'] }, firstBytes: roomyBytes, parts: [oneAfterTheOther] },
   restore: {
     options: { env: { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' } },
+    firstBytes: roomyBytes,
     parts: [fullAtTheSwitch],
   },
-  standalone: { options: { standalone: true }, parts: [standaloneIsFull] },
+  standalone: { options: { standalone: true }, firstBytes: roomyBytes, parts: [standaloneIsFull] },
 };
-const { options, parts } = scenarios[process.argv[2] as keyof typeof scenarios];
-const running = await clusterOnSmallDisks(options);
+const { options, firstBytes, parts } = scenarios[process.argv[2] as keyof typeof scenarios];
+const running = await clusterOnSmallDisks(options, firstBytes);
 for (const part of parts) await part(running);
 await doctorIsContent(running);
 await running.cluster.end();

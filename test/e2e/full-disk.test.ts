@@ -7,8 +7,8 @@ const child = fileURLToPath(new URL('./full-disk-child.js', import.meta.url));
 const timeoutMs = 240_000;
 
 const titles = {
-  cluster:
-    "the leader's disk, then all disks, then only a model's are full: another member leads, or writes are refused with the reason, and reads go on",
+  leader: "the leader's disk is full, then only its model's: another member leads, and no writer notices",
+  all: 'one disk after the other is full: writes are refused at once, with the reason, and reads are served to the last',
   restore:
     'there is no room for the model that is restored: the member ends, says why, and goes on with the restore when there is',
   standalone: 'standalone: writes are refused with storage-full, reads are served, and with room it goes on',

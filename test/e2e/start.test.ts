@@ -30,19 +30,14 @@ const argumentsFor = (url: string, directory: string): string[] => [
   '--bootstrap',
 ];
 
-/** Every table of both databases: each may be missing where a start was interrupted, or a disk was copied in part. */
+/** A table of each database. test/storage/directory.test.ts takes away every table in turn. */
 const tables = [
-  ['raft.db', 'entries'],
   ['raft.db', 'state'],
   ['model.db', 'meta'],
-  ['model.db', 'entities'],
-  ['model.db', 'entity_references'],
-  ['model.db', 'journal'],
-  ['model.db', 'records'],
 ] as const;
 
 test.serial(
-  'a first start works on a directory that is not there, and on one in which any table is missing',
+  'a first start works on a directory that is not there, and on one in which a table is missing',
   async (t) => {
     const { url, api } = await surroundings();
     // A first start that is not told to begin a cluster leaves a blank directory.

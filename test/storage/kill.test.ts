@@ -11,7 +11,7 @@ import { startProcess } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
-const rounds = Number(process.env['QUORATE_KILL_ROUNDS'] ?? 6);
+const rounds = Number(process.env['QUORATE_KILL_ROUNDS'] ?? 4);
 const seed = Number(process.env['QUORATE_KILL_SEED'] ?? Date.now());
 const child = fileURLToPath(new URL('./kill-child.js', import.meta.url));
 

@@ -52,7 +52,7 @@ export class SmallDisk {
     return bavail * bsize;
   }
 
-  /** Changes the size, because a join needs more space than a test wants to fill afterwards. */
+  /** Changes the size, because a start may need more space than a test wants to fill afterwards. */
   resize(bytes: number): void {
     const { status, stderr } = spawnSync('mount', ['-o', `remount,size=${bytes}`, this.directory], {
       encoding: 'utf8',

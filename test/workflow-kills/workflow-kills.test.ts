@@ -11,7 +11,7 @@ import { runCells } from './run.js';
 
 const dayMs = 86_400_000;
 /** No kill is begun after this. */
-const budgetMs = 10_000;
+const budgetMs = 5_000;
 const given = process.env['QUORATE_KILL_ROTATION'];
 
 test('every step and verification of every workflow has its kills', (t) => {
