@@ -142,7 +142,7 @@ test('ended at any moment of it, the same command begins again or says that it i
     t.is((await callQuorate(['doctor', '--data-dir', directory], { timeoutMs: slowMs })).code, 0, mark);
     const second = await callQuorate(args, { timeoutMs: slowMs });
     if (second.code === 0) t.like(JSON.parse(second.stdout), { restored: true, entities: { service: 200 } });
-    else t.regex(second.stderr, /\(not-blank\)/, mark);
+    else t.like(JSON.parse(second.stderr), { error: { code: 'not-blank' } }, mark);
     const { raft, model } = inspectDirectory(directory, { thorough: true });
     t.deepEqual([raft.damage, model.damage, model.meta?.position.timeline.epoch], [[], [], 1_001], mark);
   }
