@@ -112,6 +112,7 @@ test.serial('join, transfer, remove: progress on stderr, the result on stdout, t
   t.is(watched.code, 0, watched.stderr);
   t.regex((await run('operations', 'show', removed.stdout.trim())).stdout, /^Remove n4 {2}done\n.*requested by tester/);
   t.deepEqual((json(await run('members', '--json')) as { removed: string[] }).removed, ['n4']);
+  await cluster.stop('n4');
 });
 
 test.serial('a script has to name the target of an irreversible change, and is asked nothing', async (t) => {

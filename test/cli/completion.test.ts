@@ -5,8 +5,9 @@
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { quorateMain, runQuorate } from '../support/process.js';
+import { quorateMain } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { findTool, startTerminal, type Terminal } from '../support/tmux.js';
 import { eventually } from '../support/wait.js';
@@ -70,7 +71,7 @@ test.before(async () => {
   cluster = await startCluster({ controllers: 1 });
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
   for (const name of ['billing', 'bookings', `b$(touch\${IFS}executed)`]) {
-    const created = await runQuorate(['model', 'create', 'service', '--id', `id-${name.length}`, '--name', name], {
+    const created = await callQuorate(['model', 'create', 'service', '--id', `id-${name.length}`, '--name', name], {
       env,
     });
     if (created.code !== 0) throw new Error(created.stderr);
@@ -84,11 +85,11 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
   t.timeout(5 * patienceMs);
   const home = temporaryDirectory('home');
   const script = path.join(home, file[shell.name]);
-  writeFileSync(script, (await runQuorate(['completion', shell.name])).stdout);
+  writeFileSync(script, (await callQuorate(['completion', shell.name])).stdout);
   writeFileSync(path.join(home, 'a-file.yaml'), 'x');
   const { natsUrl, name } = cluster;
   const env = { HOME: home, XDG_CONFIG_HOME: path.join(home, '.config'), QUORATE_NATS: natsUrl, QUORATE_CLUSTER: name };
-  await runQuorate(['context', 'add', 'production', '--nats', 'nats://127.0.0.1:1', '--cluster', 'x'], { env });
+  await callQuorate(['context', 'add', 'production', '--nats', 'nats://127.0.0.1:1', '--cluster', 'x'], { env });
   const terminal = await startTerminal([program, ...shell.args], { env, cwd: home, columns: 100 });
   for (const line of shell.prepare(script, installed())) await enter(terminal, line);
   await terminal.waitForText(/^ready>\s*$/m, patienceMs);

@@ -9,7 +9,7 @@ const withTerminal = findTool('tmux') === undefined ? test.serial.skip : test.se
 let cluster: TestCluster;
 
 test.before(async () => {
-  if (findTool('tmux') !== undefined) cluster = await startCluster({ controllers: 3, routers: 1 });
+  if (findTool('tmux') !== undefined) cluster = await startCluster({ controllers: 3 });
 });
 
 function start(args: readonly string[], columns = 100): Promise<Terminal> {

@@ -54,14 +54,16 @@ async function confirmRestore(terminal: Terminal, cluster: TestCluster): Promise
 if (findTool('tmux') === undefined) {
   test('journeys through the console need tmux', (t) => t.fail('tmux is not installed: apt-get install tmux'));
 } else {
+  const cluster = await startCluster({ controllers: 3, routers: 1 });
+  test.after.always(() => cluster.end());
+
   test.serial('join, hand over, edit, restore and remove, all by keys', async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ controllers: 3, routers: 2 });
     await cluster.startBlank('n4');
     const terminal = await consoleOn(cluster);
     await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);
     await terminal.waitForText('n4 is blank and can join the cluster', waitMs);
-    await terminal.waitForText('2 of 2 online', waitMs);
+    await terminal.waitForText('1 of 1 online', waitMs);
 
     // By the keys that stand beside what needs attention.
     await terminal.waitForText(/n4 is blank and can join the cluster\. +m1/u, waitMs);
@@ -108,17 +110,16 @@ if (findTool('tmux') === undefined) {
     await terminal.sendKeys('Escape');
     await terminal.type('q');
     t.is(await terminal.waitForExit(), 0);
-    await cluster.end();
+    await cluster.stop('n2');
   });
 
   test.serial(
     'a killed leader, a failed check, a locked console, a lost nats-server: the screen says what is so',
     async (t) => {
-      const cluster = await startCluster({ controllers: 3 });
       const terminal = await consoleOn(cluster, '--read-only');
       await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);
       await terminal.waitForText('locked', waitMs);
-      await command(terminal, 'remove n2');
+      await command(terminal, 'remove n3');
       await terminal.waitForText('the console is locked', waitMs);
       await command(terminal, 'unlock');
       await terminal.waitForText('Unlocked', waitMs);
@@ -148,7 +149,6 @@ if (findTool('tmux') === undefined) {
       await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);
       await terminal.type('q');
       t.is(await terminal.waitForExit(), 0);
-      await cluster.end();
     },
   );
 }

@@ -65,28 +65,25 @@ withTmux('a name takes as many cells in a terminal as was planned, whatever it i
 
 const rehearse = [process.execPath, fileURLToPath(new URL('rehearse.js', import.meta.url))];
 
-withTmux('a row that a terminal makes longer than planned does not push the others down', async (t) => {
-  const terminal = await startTerminal(rehearse);
-  t.teardown(() => terminal.kill());
-  await terminal.waitForText('Healthy');
-  t.false(await terminal.wraps());
-  await terminal.sendKeys('C-c');
-  t.is(await terminal.waitForExit(), 0);
-  t.true(await terminal.wraps());
-});
-
-withTmux('only what changed is written again', async (t) => {
-  const terminal = await startTerminal(rehearse);
-  t.teardown(() => terminal.kill());
-  await terminal.waitForText('Healthy');
-  await terminal.sendKeys('4', 'Tab');
-  await terminal.waitForText('team=money');
-  const file = path.join(temporaryDirectory(), 'written');
-  await terminal.record(file);
-  const written = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-  await eventually(() => written().split('\u001b[?2026h').length > 3, { what: 'three frames: the clock goes on' });
-  t.notRegex(written(), /team=money|Healthy|filter/u);
-});
+withTmux(
+  'only changed rows are written again, and a row that turns out longer does not push the others down',
+  async (t) => {
+    const terminal = await startTerminal(rehearse);
+    t.teardown(() => terminal.kill());
+    await terminal.waitForText('Healthy');
+    t.false(await terminal.wraps());
+    await terminal.sendKeys('4', 'Tab');
+    await terminal.waitForText('team=money');
+    const file = path.join(temporaryDirectory(), 'written');
+    await terminal.record(file);
+    const written = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
+    await eventually(() => written().split('\u001b[?2026h').length > 3, { what: 'three frames: the clock goes on' });
+    t.notRegex(written(), /team=money|Healthy|filter/u);
+    await terminal.sendKeys('C-c');
+    t.is(await terminal.waitForExit(), 0);
+    t.true(await terminal.wraps());
+  },
+);
 
 withTmux('an editor has the terminal as it was, and every line that is typed into it', async (t) => {
   const editor = `sh -c 'for word in one two three; do echo "say $word"; read line; echo "heard $line"; done; read line'`;

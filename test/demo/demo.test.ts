@@ -58,26 +58,15 @@ async function nothingIsLeft(t: ExecutionContext, pids: readonly number[]): Prom
   t.pass();
 }
 
-test.serial('headless: three voters and five routers in sync, then a quick and whole end', async (t) => {
+// The tour of the README (test/docs/tour.test.ts) runs the demo in its default size.
+test.serial('headless: it prints its processes, its status and its events, and ends quickly and whole', async (t) => {
   t.timeout(testTimeoutMs);
-  const { demo, ready } = await start();
-  t.deepEqual(Object.keys(ready.pids), [
-    'nats-server',
-    'ctrl1',
-    'ctrl2',
-    'ctrl3',
-    'router1',
-    'router2',
-    'router3',
-    'router4',
-    'router5',
-  ]);
-  const status = await eventually(
-    () => printed<Status>(demo, 'status').find((each) => each.health.level === 'ok' && each.routers?.inSync === 5),
-    { what: 'a healthy demo' },
-  );
-  t.regex(status.health.sentence, /^Healthy: 3 of 3 voters, leader ctrl\d, survives 1 failure$/);
-  for (const { raft } of status.controllers) t.deepEqual(raft?.configuration.voters, ['ctrl1', 'ctrl2', 'ctrl3']);
+  const { demo, ready } = await start('--controllers', '2', '--routers', '1');
+  t.deepEqual(Object.keys(ready.pids), ['nats-server', 'ctrl1', 'ctrl2', 'router1']);
+  const status = await eventually(() => printed<Status>(demo, 'status').find((each) => each.routers?.inSync === 1), {
+    what: 'the router to be in sync',
+  });
+  t.regex(status.health.sentence, /2 of 2 voters, leader ctrl\d/);
   await eventually(() => printed(demo, 'event').length > 0, { what: 'a change of the model' });
   demo.signal('SIGINT');
   t.is((await demo.waitForExit()).code, 0);
@@ -92,8 +81,7 @@ test.serial('a demo that is killed leaves no process, and the next one removes i
   await nothingIsLeft(t, Object.values(ready.pids));
   t.true(existsSync(ready.dataDirectory));
   const next = await startQuorate(['demo', '--headless', '--json', '--controllers', '1', '--routers', '0'], { env });
-  await next.waitForLog('"type":"ready"', startMaxMs);
-  t.false(existsSync(ready.dataDirectory));
+  await eventually(() => !existsSync(ready.dataDirectory), { what: 'the old directory to be removed' });
   await next.stop();
 });
 

@@ -7,6 +7,7 @@ import { startTogether } from '../kill/starts.js';
 import { startCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
 import { seededRandom } from '../support/random.js';
+import { eventually } from '../support/wait.js';
 
 test.serial('three controllers that start at once begin one cluster, also where one is killed meanwhile', async (t) => {
   t.timeout(180_000);
@@ -30,24 +31,22 @@ test.serial(
   },
 );
 
-test.serial('one that comes late is joined by itself while voters are missing', async (t) => {
-  t.timeout(120_000);
-  const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '2'] });
-  await cluster.startBlank('n2').catch(() => undefined);
-  await cluster.waitUntil((all) => all.get('n1')?.raft?.configuration.voters.length === 2, 'n2 to be a voter', 60_000);
-  const { operations } = await cluster.api.request('operation.list', {});
-  t.deepEqual(
-    operations.map(({ parameters }) => parameters),
-    [{ workflow: 'join', node: 'n2', role: 'voter' }],
-  );
-  await cluster.end();
-});
-
 test.serial(
-  'a member whose volume was lost comes back under its name, with the command that began the cluster',
+  'late controllers are joined by themselves; a member whose volume was lost comes back with its first command',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ joined: true });
+    const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '3'] });
+    await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
+    await cluster.waitUntil((all) => all.get('n1')?.raft?.configuration.voters.length === 3, 'three voters', 60_000);
+    await eventually(
+      async () => {
+        const { operations } = await cluster.api.request('operation.list', {});
+        return (
+          operations.filter(({ parameters, state }) => parameters.workflow === 'join' && state === 'done').length === 2
+        );
+      },
+      { what: 'both joins to be recorded as done' },
+    );
     await cluster.api.request('model.create', { kind: 'service', id: 'kept', name: 'kept', tags: {}, spec: {} });
     await cluster.kill('n1');
     for (const name of readdirSync(cluster.node('n1').dataDirectory))

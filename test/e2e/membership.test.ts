@@ -91,6 +91,7 @@ test.serial('a leader that is removed hands over first, knows it after a restart
   await t.throwsAsync(cluster.api.request('operation.start', { workflow: 'join', node: target }), {
     code: 'check-failed',
   });
+  await cluster.stop(target);
 });
 
 test.serial('no write failed meanwhile, and each change of membership was published', async (t) => {

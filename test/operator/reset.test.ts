@@ -6,7 +6,6 @@ import { decideStart } from '../../node/cluster/start/decide-start.js';
 import { inspectDirectory, lockDirectory, resetDirectory } from '../../node/storage/index.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
-import { startNatsServer } from '../support/nats.js';
 import { quorateMain, runProcess, runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { findTool, startTerminal } from '../support/tmux.js';
@@ -162,9 +161,8 @@ test('a directory that cannot say whose it is goes by its own name', async (t) =
 
 for (const keep of ['keep', 'delete'] as const) {
   test(`killed after each of its steps (${keep}), it leaves the directory as it was, or blank`, async (t) => {
-    // Both of these tests start n1, at the same time.
-    const { url } = await startNatsServer();
-    const startedAfter = new Set<boolean>();
+    // A start does the same whether the reset keeps a backup or not, so one of the two tests tries it.
+    const startedAfter = new Set<boolean>(keep === 'keep' ? [] : [true, false]);
     let steps = 1;
     for (; ; steps++) {
       const directory = copyOf(killed, `killed-${steps}`);
@@ -187,7 +185,7 @@ for (const keep of ['keep', 'delete'] as const) {
       } else {
         startedAfter.add(isCommitted);
         const controller = await startQuorate([
-          ...['node', '--id', 'n1', '--cluster', 'test', '--data-dir', directory, '--nats', url],
+          ...['node', '--id', 'n1', '--cluster', 'test', '--data-dir', directory, '--nats', cluster.natsUrl],
         ]);
         await controller.waitForLog(isCommitted ? 'blank: waiting to be joined' : '"how":"member"');
         await controller.stop();

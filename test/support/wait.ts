@@ -7,7 +7,7 @@ export interface EventuallyOptions<T> {
   readonly what: string;
   /** Default 30,000. */
   readonly timeoutMs?: number;
-  /** Default 20. A condition that returns a promise usually asks another process, so its default grows with the wait. */
+  /** By default it grows with the wait, faster for a condition that returns a promise, because that asks another process. */
   readonly intervalMs?: number;
   /** Part of the last value to show after a timeout. Default: the whole value. */
   readonly show?: (last: T) => unknown;
@@ -38,7 +38,7 @@ export async function eventually<T>(
     let seen: () => string;
     try {
       const asked = condition();
-      if (asked instanceof Promise) pauseMs = Math.min(intervalMaxMs, pauseMs * 1.4);
+      pauseMs = Math.min(intervalMaxMs, pauseMs * (asked instanceof Promise ? 1.4 : 1.1));
       const value = await asked;
       if (value) return value as Truthy<Awaited<T>>;
       seen = () => inspect(show(value), { depth: 6, breakLength: 120 });
