@@ -8,7 +8,6 @@ export const enrolmentRequestSchema = z.object({
   /** Public half of the key pair that the router made. The seed never leaves the router. */
   publicKey: z.string().max(64),
 });
-export type EnrolmentRequest = z.infer<typeof enrolmentRequestSchema>;
 
 export const enrolmentReplySchema = z.discriminatedUnion('ok', [
   z.object({ v: messageVersionSchema, ok: z.literal(true) }),

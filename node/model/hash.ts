@@ -9,7 +9,7 @@
  */
 import { createHash, type Hash } from 'node:crypto';
 import { canonicalJson, EntityHash } from '../../messaging/entity-hash.js';
-import { everyEntity } from './resolve.js';
+import { everyEntity } from './every-entity.js';
 import { byCodeUnit, type ModelStore, recordBuckets } from './store.js';
 
 /** The part of a store that hashing reads. */

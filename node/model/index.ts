@@ -11,6 +11,7 @@
 export * from './apply.js';
 export * from './commands.js';
 export { applyEntityCommand } from './entities.js';
+export * from './every-entity.js';
 export * from './gates.js';
 export * from './hash.js';
 export * from './history.js';
@@ -19,7 +20,6 @@ export * from './kinds/index.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
 export * from './prepare.js';
 export { type ModelRecovery, recoverModel } from './recovery.js';
-export * from './resolve.js';
 export * from './restore.js';
 export * from './store.js';
 export * from './timeline.js';

@@ -19,9 +19,3 @@ export function toolPath(name: ToolName): string {
   if (file === undefined) throw new Error(`${name} is not here: run "npm run setup" once in ${checkoutRoot}`);
   return file;
 }
-
-/** Folder of the test cases that etcd publishes for its Raft core; undefined if they could not be downloaded. */
-export function etcdCasesFolder(): string | undefined {
-  const folder = path.join(checkoutRoot, '.tools', 'etcd-cases', 'raft');
-  return existsSync(folder) ? folder : undefined;
-}

@@ -1,6 +1,5 @@
 /** A cluster of real processes that workflows are run on again and again, with a client that never stops writing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../messaging/errors.js';
 import type { ApiParams, ApiResult, OperationView } from '../../messaging/index.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
@@ -153,8 +152,4 @@ export class World {
     await this.#idle;
     await this.cluster.end();
   }
-}
-
-export function isRefusal(error: unknown, code: string): boolean {
-  return error instanceof QuorateError && error.code === code;
 }

@@ -3,7 +3,6 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import { type Digit, keyFor } from '../../keys.js';
 import type { Column } from '../../state/lists/columns.js';
 import { cursorOf, shownRows, tableOf, topOf } from '../../state/lists/rows.js';
-import type { RowOf } from '../../state/lists/tables.js';
 import type { ListName, State } from '../../state/state.js';
 import { formatCount } from '../../state/words/format.js';
 import { cells, cut, cutMiddle, fitted, wrap } from '../../state/words/text.js';
@@ -225,5 +224,3 @@ export function moreSpans(state: State, name: ListName, height: number, screen: 
     { text: ')', tone: 'dim' },
   ];
 }
-
-export type AnyRow = RowOf<ListName>;
