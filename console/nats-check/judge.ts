@@ -167,7 +167,7 @@ function roundTripFinding({ url, connection }: ServerFacts): readonly Finding[] 
   const said = `a round trip to ${url} takes ${connection.roundTripMs.toFixed(1)} ms`;
   const remedy = 'Use a closer NATS server, or raise --election-timeout on all controllers.';
   if (connection.roundTripMs > natsRoundTripFailMs)
-    return [fail('nats-round-trip', `${said}: longer than an election timeout`, remedy)];
+    return [fail('nats-round-trip', `${said}: too long for the default election timeout`, remedy)];
   if (connection.roundTripMs > natsRoundTripWarnMs)
     return [warn('nats-round-trip', `${said}: this slows down every commit`, remedy)];
   return [ok('nats-round-trip', said)];

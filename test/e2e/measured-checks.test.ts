@@ -30,7 +30,11 @@ interface Candidate {
 }
 
 const candidates: readonly Candidate[] = [
-  { check: 'candidate-disk-latency', machine: 'slow-disk', says: /takes 4\d\d ms: longer than an election timeout/ },
+  {
+    check: 'candidate-disk-latency',
+    machine: 'slow-disk',
+    says: /takes 4\d\d ms: too long for the default election timeout/,
+  },
   { check: 'candidate-disk-space', machine: 'full-disk', says: /are free, 256.0 MiB are needed/ },
   { check: 'candidate-clock', machine: 'late-clock', says: /6\d\.\d s behind the leader's/ },
   { check: 'candidate-nats-latency', machine: 'busy', says: /a round trip over NATS takes/ },

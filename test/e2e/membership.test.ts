@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { OperationView } from '../../messaging/index.js';
 import { ended } from '../restore/support.js';
-import { startCluster } from '../support/cluster.js';
+import { startCluster, startOperation } from '../support/cluster.js';
 import { eventually } from '../support/wait.js';
 import { startLoad } from './load.js';
 
@@ -46,7 +46,7 @@ test.serial('a blank controller takes no request that is meant for any member', 
 
 test.serial('the leader is killed in the middle of a join: the next one finishes it', async (t) => {
   const leader = await cluster.leader();
-  const { id } = await cluster.api.request('operation.start', { workflow: 'join', node: 'n4' });
+  const { id } = await startOperation(cluster.api, { workflow: 'join', node: 'n4' });
   await cluster.kill(leader);
   const operation = await ended(cluster.api, id);
   t.is(operation.state, 'done', JSON.stringify(operation.error));

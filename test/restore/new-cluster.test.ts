@@ -8,6 +8,7 @@ import type { NodeStatus } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { inspectSnapshot } from '../../node/storage/snapshots/inspect.js';
 import { callQuorate } from '../support/cli.js';
+import { startOperation } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
 import { type RunningProcess, startQuorate } from '../support/process.js';
 import { seededRandom } from '../support/random.js';
@@ -80,7 +81,7 @@ test('a blank controller begins a new cluster on a file, and the others join', a
 
   await start('n2', temporaryDirectory('n2'));
   await eventually(async () => (await statusOf('n2')).state === 'blank', { what: 'n2 to be blank', timeoutMs: slowMs });
-  const { id } = await api.request('operation.start', { workflow: 'join', node: 'n2' });
+  const { id } = await startOperation(api, { workflow: 'join', node: 'n2' });
   t.is((await ended(api, id)).state, 'done');
   await api.request('model.create', { kind: 'service', id: 'new', name: 'new', spec: {} });
   await sameHashes(api, ['n1', 'n2']);

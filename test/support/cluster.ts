@@ -2,6 +2,7 @@
  * A cluster of real processes for end-to-end tests: a nats-server, controllers and routers, each with its own directory. The
  * methods express what tests do with them. Like any client, this class learns the controllers' state only over NATS.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
@@ -171,6 +172,20 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   return cluster;
 }
 
+/** Starts a workflow, and repeats that while a latency check refuses it, because the machine may be busy for a moment. */
+export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {
+  const deadline = performance.now() + operationTimeoutMs;
+  for (;;) {
+    try {
+      return await api.request('operation.start', parameters);
+    } catch (error) {
+      const isSlowNow = error instanceof QuorateError && /candidate-(nats|disk)-latency failed/.test(error.message);
+      if (!isSlowNow || performance.now() > deadline) throw error;
+      await sleep(askEveryMs);
+    }
+  }
+}
+
 class RunningCluster implements TestCluster {
   readonly api: ApiClient;
   readonly #controllers = new Map<string, Managed>();
@@ -218,25 +233,8 @@ class RunningCluster implements TestCluster {
     await this.#untilHeard(first, (status) => status.raft?.role === 'leader', `${first} to lead`);
     for (const id of others) {
       await this.#untilHeard(id, (status) => status.state === 'blank', `${id} to announce itself as blank`);
-      await this.#joinFirst(id);
+      await this.join(id);
     }
-  }
-
-  /** Repeats the join while its latency checks fail, because the machine may be busy for a moment. */
-  async #joinFirst(id: string): Promise<void> {
-    const isSlowNow = (error: unknown): boolean =>
-      error instanceof QuorateError &&
-      error.code === 'check-failed' &&
-      /candidate-(nats|disk)-latency/.test(error.message);
-    const tried = await eventually(
-      () =>
-        this.join(id).then(
-          () => ({ failure: null }),
-          (error: unknown) => (isSlowNow(error) ? false : { failure: error }),
-        ),
-      { what: `${id} to be fast enough to be joined`, timeoutMs: operationTimeoutMs, intervalMs: 500 },
-    );
-    if (tried.failure !== null) throw tried.failure;
   }
 
   get nats(): NatsServer {
@@ -399,7 +397,7 @@ class RunningCluster implements TestCluster {
   }
 
   async run(parameters: ApiParams<'operation.start'>, timeoutMs = operationTimeoutMs): Promise<OperationView> {
-    const { id } = await this.api.request('operation.start', parameters);
+    const { id } = await startOperation(this.api, parameters);
     const operation = await eventually(
       async () => {
         const record = await this.api.request('operation.get', { id });

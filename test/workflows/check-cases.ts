@@ -302,12 +302,12 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   'candidate-disk-latency': [
     ['ok', join, {}, /0.2 ms/],
     ['warn', join, probe({ syncLatencyMs: 30 }), /30 ms: this would slow down every commit/],
-    ['fail', join, probe({ syncLatencyMs: 400 }), /longer than an election timeout/],
+    ['fail', join, probe({ syncLatencyMs: 400 }), /too long for the default election timeout/],
   ],
   'candidate-nats-latency': [
     ['ok', join, {}, /0.3 ms/],
     ['warn', join, probe({ natsRoundTripMs: 60 }), /60 ms/],
-    ['fail', join, probe({ natsRoundTripMs: 200 }), /longer than an election timeout/],
+    ['fail', join, probe({ natsRoundTripMs: 200 }), /too long for the default election timeout/],
   ],
   'candidate-max-payload': [
     ['ok', join, {}, /1.0 MiB/],

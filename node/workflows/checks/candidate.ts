@@ -198,7 +198,7 @@ export const candidateDiskLatency = ofCandidate({
   remedy: 'Use a faster disk, or stop other programs that write to this one.',
   judge: ({ syncLatencyMs }) => {
     const said = `a write with a sync takes ${milliseconds(syncLatencyMs)}`;
-    if (syncLatencyMs > syncLatencyFailMs) return fail(`${said}: longer than an election timeout`);
+    if (syncLatencyMs > syncLatencyFailMs) return fail(`${said}: too long for the default election timeout`);
     return syncLatencyMs > syncLatencyWarnMs ? warn(`${said}: this would slow down every commit`) : ok(said);
   },
 });
@@ -208,7 +208,7 @@ export const candidateNatsLatency = ofCandidate({
   remedy: 'Connect it to a NATS server closer to the members.',
   judge: ({ natsRoundTripMs }) => {
     const said = `a round trip over NATS takes ${milliseconds(natsRoundTripMs)}`;
-    if (natsRoundTripMs > natsRoundTripFailMs) return fail(`${said}: longer than an election timeout`);
+    if (natsRoundTripMs > natsRoundTripFailMs) return fail(`${said}: too long for the default election timeout`);
     return natsRoundTripMs > natsRoundTripWarnMs ? warn(said) : ok(said);
   },
 });
