@@ -103,6 +103,8 @@ const longTimeoutMs = 60_000;
 const retryWaitMinMs = 20;
 const retryWaitMaxMs = 250;
 const explainWaitMs = 400;
+/** A last attempt that the deadline leaves less time than this may go unanswered for that reason alone. */
+const fairAttemptMinMs = 500;
 /** Longest wait that a busy controller may ask for; longer ones are cut to this. */
 const retryAfterMaxMs = 10_000;
 
@@ -202,12 +204,14 @@ export function createApiClient(
     /** True once an attempt got no answer: a controller may have carried it out. */
     let isUncertain = false;
     let timeouts = 0;
+    let cause: unknown;
     for (let attempt = 0; ; attempt += 1) {
       const movesBefore = moves;
+      const leftMs = deadline - performance.now();
       try {
         const attemptMs = takesLong(verb)
           ? longTimeoutMs
-          : Math.min(given.attemptMs ?? attemptTimeoutOf(verb, timeouts), deadline - performance.now());
+          : Math.min(given.attemptMs ?? attemptTimeoutOf(verb, timeouts), leftMs);
         return (await batches.send({ verb, subject, body, timeoutMs: attemptMs })) as ApiResult<V>;
       } catch (error) {
         const wait = Math.max(
@@ -215,10 +219,12 @@ export function createApiClient(
           retryAfterOf(error),
         );
         if (!isRetryable(error)) throw error;
-        if (error instanceof QuorateError && error.code === 'timeout') timeouts += 1;
+        const isTimeout = error instanceof QuorateError && error.code === 'timeout';
+        if (isTimeout) timeouts += 1;
+        if (cause === undefined || !isTimeout || leftMs >= fairAttemptMinMs) cause = error;
         isUncertain ||= apiVerbs[verb].changes && error instanceof QuorateError && unanswered.has(error.code);
         if (given.signal?.aborted === true || performance.now() + wait >= deadline) {
-          const explained = given.signal?.aborted === true ? error : await explain(error, verb);
+          const explained = given.signal?.aborted === true ? error : await explain(cause, verb);
           throw isUncertain ? mayBeDone(explained, requestId) : explained;
         }
         // The old leader's refusal may arrive after the new leader was announced. Retry without a wait then too.

@@ -58,6 +58,30 @@ test('a client that waits to send again does so when a new leader announces itse
   await server.stop();
 });
 
+test('a last attempt that the deadline cuts short does not hide why the earlier ones failed', async (t) => {
+  const server = await startNatsServer();
+  const connection = await openConnection({ servers: [server.url], name: 'client' });
+  let requests = 0;
+  connection.subscribe(subjectsOf(cluster).apiTo('leader'), {
+    callback: (_error, message) => {
+      requests += 1;
+      const error = new QuorateError('transferring').toWire();
+      if (requests === 1) message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
+    },
+  });
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  // On a busy machine even the first answer may come too late.
+  const tellsTheRefusal = async (): Promise<boolean> => {
+    requests = 0;
+    const asked = client.request('operation.get', { id: operation }, { timeoutMs: 400 });
+    const code = await asked.then(String, (error: QuorateError) => error.code);
+    return requests > 1 && code === 'transferring';
+  };
+  await t.notThrowsAsync(eventually(tellsTheRefusal, { what: 'the refusal instead of a timeout', timeoutMs: 10_000 }));
+  await connection.close();
+  await server.stop();
+});
+
 const leadershipGained = (term: number): string =>
   JSON.stringify({
     ...{ v: 1, event_src_id: 'n1', event_id: `gained-${term}`, timestamp: new Date().toISOString() },
