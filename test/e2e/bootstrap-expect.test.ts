@@ -36,7 +36,8 @@ test.serial(
   async (t) => {
     t.timeout(180_000);
     const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '3'] });
-    await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
+    // A controller may be a member before this test has seen it blank.
+    await Promise.allSettled(['n2', 'n3'].map((id) => cluster.startBlank(id)));
     await cluster.waitUntil((all) => all.get('n1')?.raft?.configuration.voters.length === 3, 'three voters', 60_000);
     await eventually(
       async () => {
