@@ -93,7 +93,7 @@ export {
 } from './exchange/recovered-model.js';
 export { type HistoryRow, HistoryStore } from './history-store.js';
 export type { ModelHash, PreparedHash } from './model/hash-model.js';
-export { type CataloguedSnapshot, listSnapshots, manifestOf } from './snapshots/catalogue.js';
+export { type CataloguedSnapshot, listSnapshots, manifestOf, namesIn } from './snapshots/catalogue.js';
 export type * from './types.js';
 
 export interface StorageOptions {
@@ -193,9 +193,9 @@ class FileStorage implements DirectoryStorage {
     return this.#shelf.written;
   }
 
-  createSnapshot(path?: string, origin: SnapshotOrigin = 'manual'): Promise<SnapshotFile> {
+  createSnapshot(path?: string, origin: SnapshotOrigin = 'manual', sequence?: number): Promise<SnapshotFile> {
     this.#model.commit();
-    return this.#shelf.create(path, origin);
+    return this.#shelf.create(path, origin, sequence);
   }
 
   snapshotForFollowers(indexMin: Index, spoilt?: string): Promise<SnapshotFile> {

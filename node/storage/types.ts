@@ -152,6 +152,8 @@ export interface SnapshotManifest {
   readonly createdAt: number;
   readonly createdBy: NodeId;
   readonly origin: SnapshotOrigin;
+  /** For a scheduled backup: one more than that of the schedule's previous backup. Absent before version 0.3.0. */
+  readonly sequence?: number;
   /** Position, term, cluster id and configuration, read from the model in the same transaction. */
   readonly meta: ModelMeta;
   readonly countByKind: Readonly<Record<string, number>>;
@@ -276,7 +278,7 @@ export interface Storage {
    * the folder `snapshots` of the directory, under a descriptive name. Snapshots are written one at a time; further calls
    * wait.
    */
-  createSnapshot(path?: string, origin?: SnapshotOrigin): Promise<SnapshotFile>;
+  createSnapshot(path?: string, origin?: SnapshotOrigin, sequence?: number): Promise<SnapshotFile>;
   /**
    * A snapshot for followers that stands at `indexMin` or later: the last one made for them, or a new one. Calls during its
    * creation get the same snapshot. The last two are kept until the directory is opened again. `spoilt`: checksum of a

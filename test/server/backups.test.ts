@@ -20,11 +20,13 @@ const everyMs = 3_600_000;
 /** Virtual time with the form that controllers take. */
 class ScheduleClock {
   readonly virtual = new VirtualClock();
-  now = (): number => this.virtual.now();
+  /** How far the time of day is ahead of the monotonic time. */
+  aheadMs = 0;
+  now = (): number => this.virtual.now() + this.aheadMs;
   monotonicMs = (): number => this.virtual.now();
   after(delayMs: number, call: () => void): () => void {
     let isCancelled = false;
-    this.virtual.at(this.now() + delayMs, () => !isCancelled && call());
+    this.virtual.at(this.monotonicMs() + delayMs, () => !isCancelled && call());
     return () => {
       isCancelled = true;
     };
@@ -70,8 +72,8 @@ async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDi
     clock,
     alarms,
     log: createLog({ clock, level: 'error', pretty: false, fields: {}, write: () => undefined }),
-    position: () => storage.model.meta()?.position ?? null,
-    create: (path, origin) => storage.createSnapshot(path, origin),
+    meta: () => storage.model.meta(),
+    create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
     verify: (path) => storage.verifySnapshot(path),
     onChange: () => undefined,
     ...change,
@@ -161,6 +163,50 @@ test('nor is what another controller has written under the same name', async (t)
   storage.close();
 });
 
+/** Runs the schedule until it has written this many backups; returns their paths. */
+async function backUp({ backups, storage, after }: Setting, count: number): Promise<readonly string[]> {
+  const made: string[] = [];
+  await backups.start();
+  while (made.length < count) {
+    const before = backups.status().last?.path;
+    await after(everyMs, () => backups.status().last?.path !== before, `backup ${made.length + 1}`);
+    made.push(backups.status().last?.path ?? '');
+  }
+  backups.stop();
+  storage.close();
+  return made;
+}
+
+test('a cluster that was created anew under the name keeps the backups of the earlier one', async (t) => {
+  const first = await setting();
+  const lost = await backUp(first, 3);
+  const second = await setting({}, first.folder);
+  const meta = second.storage.model.meta();
+  if (meta === undefined) return t.fail('the model is blank');
+  second.storage.model.transaction(() => second.storage.model.putMeta({ ...meta, clusterId: 'another' }));
+  second.clock.aheadMs = 10 * everyMs;
+  const made = await backUp(second, 4);
+  t.deepEqual([...lost, ...made].filter(existsSync), [...lost, ...made.slice(1)]);
+});
+
+test('backups are kept in the order in which they were written, also after a clock was years ahead', async (t) => {
+  const ahead = await setting();
+  ahead.clock.aheadMs = 50_000 * everyMs;
+  const early = await backUp(ahead, 3);
+  const made = await backUp(await setting({}, ahead.folder), 3);
+  t.deepEqual([...early, ...made].filter(existsSync), made);
+});
+
+test('a controller that runs on an older copy keeps the backups that hold later changes', async (t) => {
+  const later = await setting();
+  write(later.storage, 5);
+  const precious = await backUp(later, 1);
+  const older = await setting({}, later.folder);
+  older.clock.aheadMs = 10 * everyMs;
+  const made = await backUp(older, 4);
+  t.deepEqual([...precious, ...made].filter(existsSync), [...precious, ...made.slice(1)]);
+});
+
 test('nothing is deleted before the new one was read back; a failure is an alarm, and is tried again sooner', async (t) => {
   let broken = false;
   let attempts = 0;
@@ -245,7 +291,7 @@ test('after a restart it goes on where the last life stopped', async (t) => {
 });
 
 test('a controller without a model has nothing to back up, and nothing is overdue', async (t) => {
-  const { backups, storage, clock, alarms, files } = await setting({ position: () => null });
+  const { backups, storage, clock, alarms, files } = await setting({ meta: () => undefined });
   await backups.start();
   for (let hour = 0; hour < 5; hour++) await clock.virtual.pass(everyMs);
   t.deepEqual(files(), []);

@@ -170,8 +170,8 @@ export class Parts {
       new ScheduledBackups({
         ...{ schedule: config.backup, cluster: config.cluster, nodeId: config.nodeId },
         ...{ clock, log, alarms: this.watches.alarms },
-        position: () => (state.hasModel ? (storage.model.meta()?.position ?? null) : null),
-        create: (path, origin) => storage.createSnapshot(path, origin),
+        meta: () => (state.hasModel ? storage.model.meta() : undefined),
+        create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
         verify: (path) => storage.verifySnapshot(path),
         onChange: () => status.changed(),
       })

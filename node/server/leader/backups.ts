@@ -1,19 +1,20 @@
 /**
  * Scheduled backups: snapshots at a fixed interval, in a folder that may be mounted or synchronised from elsewhere. A
  * snapshot gets its final name only when it is complete (`write-snapshot.ts`), and counts only after it was read back and
- * verified. Then older ones are deleted, but only those written by this schedule. The status shows the result of the last
- * backup; a failed or overdue backup raises an alarm.
+ * verified. Then older ones are deleted, but only those written by this schedule (`backup-retention.ts`). The status shows the
+ * result of the last backup; a failed or overdue backup raises an alarm.
  */
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
+import type { ModelMeta } from '../../model/index.js';
 import {
-  listSnapshots,
   manifestOf,
+  namesIn,
   type SnapshotFile,
   type SnapshotManifest,
   type SnapshotOrigin,
@@ -21,6 +22,7 @@ import {
 import type { BackupSchedule } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
+import { expired, newestFirst } from './backup-retention.js';
 
 export interface BackupOptions {
   readonly schedule: BackupSchedule;
@@ -29,12 +31,17 @@ export interface BackupOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly alarms: Alarms;
-  /** Position of the model; null if there is no model to back up. */
-  readonly position: () => Position | null;
-  readonly create: (path: string, origin: SnapshotOrigin) => Promise<SnapshotFile>;
+  /** Undefined if there is no model to back up. */
+  readonly meta: () => ModelMeta | undefined;
+  readonly create: (path: string, origin: SnapshotOrigin, sequence: number) => Promise<SnapshotFile>;
   /** Reads the file whole. */
   readonly verify: (path: string) => Promise<SnapshotFile>;
   readonly onChange: () => void;
+}
+
+interface OwnBackup {
+  readonly path: string;
+  readonly manifest: SnapshotManifest;
 }
 
 /** A controller that has just started has more urgent work. */
@@ -96,13 +103,11 @@ export class ScheduledBackups {
   }
 
   async #findLast(): Promise<void> {
-    const own = (await listSnapshots(this.#options.schedule.directory)).filter(
-      ({ name, manifest }) => this.#isOwn(name) && this.#hasWritten(manifest),
-    );
-    const [newest] = own;
-    if (newest?.manifest == null) return;
-    const { createdAt, meta } = newest.manifest;
-    this.#last = { at: createdAt, path: newest.path, sizeBytes: newest.sizeBytes, position: meta.position };
+    const clusterId = this.#options.meta()?.clusterId;
+    const [newest] = clusterId === undefined ? [] : await this.#own(clusterId);
+    if (newest === undefined) return;
+    const { path, manifest } = newest;
+    this.#last = { at: manifest.createdAt, path, sizeBytes: statSync(path).size, position: manifest.meta.position };
     this.#options.onChange();
   }
 
@@ -114,10 +119,11 @@ export class ScheduledBackups {
   }
 
   async #run(): Promise<void> {
-    const { schedule, position, onChange } = this.#options;
-    if (position() === null) return this.#schedule(Math.min(schedule.everyMs, retryMaxMs));
+    const { schedule, meta, onChange } = this.#options;
+    const clusterId = meta()?.clusterId;
+    if (clusterId === undefined) return this.#schedule(Math.min(schedule.everyMs, retryMaxMs));
     this.#isRunning = true;
-    const done = await this.#backUp();
+    const done = await this.#backUp(clusterId);
     this.#isRunning = false;
     if (this.#stopLooking === undefined) return;
     const retryMs = Math.min(schedule.everyMs, retryMaxMs, Math.max(retryMinMs, schedule.everyMs / 10));
@@ -126,24 +132,28 @@ export class ScheduledBackups {
     onChange();
   }
 
-  async #backUp(): Promise<boolean> {
+  async #backUp(clusterId: string): Promise<boolean> {
     const { schedule, create, verify, clock, log, alarms, nodeId } = this.#options;
     const at = clock.now();
     try {
       mkdirSync(schedule.directory, { recursive: true });
       this.#removeUnfinished();
-      const written = await create(join(schedule.directory, this.#nameAt(at)), 'scheduled');
+      const older = await this.#own(clusterId);
+      const sequence = (older[0]?.manifest.sequence ?? 0) + 1;
+      const written = await create(join(schedule.directory, this.#nameAt(at)), 'scheduled', sequence);
       const read = await verify(written.path);
       if (read.sha256 !== written.sha256)
         throw new QuorateError('snapshot-invalid', `${written.path} has changed since it was written.`);
-      const older = await this.#ownBefore(written.path);
       const { position } = written.manifest.meta;
       this.#last = { at, path: written.path, sizeBytes: written.sizeBytes, position };
       this.#failure = null;
       this.#waitingSinceMs = clock.monotonicMs();
       alarms.clear(failedKey);
       log.info('wrote a backup', { path: written.path, index: position.index, sizeBytes: written.sizeBytes });
-      this.#prune(older);
+      for (const { path } of expired(older, written, schedule.keep)) {
+        rmSync(path, { force: true });
+        log.debug('deleted an old backup', { path });
+      }
       return true;
     } catch (error) {
       const { code, message } = toQuorateError(error);
@@ -159,28 +169,18 @@ export class ScheduledBackups {
     }
   }
 
-  /** Backups that this schedule wrote, newest first. */
-  async #ownBefore(written: string): Promise<readonly string[]> {
+  /** Backups that this schedule wrote for this cluster id, newest first. */
+  async #own(clusterId: string): Promise<readonly OwnBackup[]> {
     const { directory } = this.#options.schedule;
-    // Names sort by time. If the clock was set back, the new backup must not count as the oldest.
-    const named = readdirSync(directory)
-      .filter((name) => this.#isOwn(name) && name !== basename(written))
-      .sort((one, other) => (one < other ? 1 : -1));
-    const own: string[] = [];
-    for (const name of named) {
-      if (this.#hasWritten(manifestOf(join(directory, name)).manifest)) own.push(name);
+    const own: OwnBackup[] = [];
+    for (const name of namesIn(directory).filter((each) => this.#isOwn(each))) {
+      const path = join(directory, name);
+      const { manifest } = manifestOf(path);
+      if (this.#hasWritten(manifest)) own.push({ path, manifest });
       // Each takes about a millisecond.
       await nextTurn();
     }
-    return own;
-  }
-
-  #prune(older: readonly string[]): void {
-    const { schedule, log } = this.#options;
-    for (const name of older.slice(schedule.keep - 1)) {
-      rmSync(join(schedule.directory, name), { force: true });
-      log.debug('deleted an old backup', { name });
-    }
+    return newestFirst(own, clusterId);
   }
 
   /** Removes the unfinished file of a process that was killed while it wrote. */
@@ -193,8 +193,8 @@ export class ScheduledBackups {
   }
 
   #look(): void {
-    const { schedule, clock, alarms, nodeId, position } = this.#options;
-    if (position() === null) this.#waitingSinceMs = clock.monotonicMs();
+    const { schedule, clock, alarms, nodeId, meta } = this.#options;
+    if (meta() === undefined) this.#waitingSinceMs = clock.monotonicMs();
     const waitedMs = clock.monotonicMs() - this.#waitingSinceMs;
     if (waitedMs <= schedule.everyMs * 2 + graceMs) return alarms.clear(overdueKey);
     alarms.raise(overdueKey, {
@@ -218,7 +218,7 @@ export class ScheduledBackups {
    * Checks the manifest, because names are ambiguous: controller `n` of cluster `a-b` and controller `b-n` of cluster `a`
    * use the same, and may share a folder.
    */
-  #hasWritten(manifest: SnapshotManifest | null): boolean {
+  #hasWritten(manifest: SnapshotManifest | null): manifest is SnapshotManifest {
     const { nodeId, cluster } = this.#options;
     return manifest?.createdBy === nodeId && manifest.clusterName === cluster && manifest.origin === 'scheduled';
   }

@@ -43,7 +43,8 @@ function filesIn(folder: string): readonly { readonly name: string; readonly siz
     .slice(0, cataloguedMax);
 }
 
-function namesIn(folder: string): readonly string[] {
+/** A missing folder counts as empty. */
+export function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch (error) {

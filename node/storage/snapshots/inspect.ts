@@ -59,6 +59,7 @@ const manifestSchema = z.looseObject({
   createdBy: z.string(),
   /** Absent in the first files. */
   origin: z.enum(snapshotOrigins).default('manual'),
+  sequence: z.int().min(1).optional(),
   meta: modelMetaSchema,
   countByKind: z.record(z.string(), z.int()),
   contentSha256: z.string(),

@@ -41,7 +41,7 @@ export class SnapshotShelf {
     emptyFolder(this.#transferFolder);
   }
 
-  async create(path?: string, origin: SnapshotOrigin = 'manual'): Promise<SnapshotFile> {
+  async create(path?: string, origin: SnapshotOrigin = 'manual', sequence?: number): Promise<SnapshotFile> {
     const position = this.#meta()?.position;
     if (position === undefined)
       throw new QuorateError('invalid-request', 'A blank controller has nothing to make a snapshot of.', {
@@ -55,7 +55,14 @@ export class SnapshotShelf {
       job: 'write-snapshot',
       modelPath: this.#modelPath,
       path: target,
-      author: { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin },
+      author: {
+        softwareVersion,
+        clusterName,
+        createdAt,
+        createdBy: nodeId,
+        origin,
+        ...(sequence === undefined ? {} : { sequence }),
+      },
     });
     this.written += 1;
     return file;

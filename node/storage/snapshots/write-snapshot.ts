@@ -12,7 +12,7 @@ import { countByKindOf, metaOf, snapshotFormatVersion, writeManifest } from './i
 
 export type SnapshotAuthor = Pick<
   SnapshotManifest,
-  'softwareVersion' | 'clusterName' | 'createdAt' | 'createdBy' | 'origin'
+  'softwareVersion' | 'clusterName' | 'createdAt' | 'createdBy' | 'origin' | 'sequence'
 >;
 
 /** Writes a snapshot: the file gets its name only when it is complete and synced. Never overwrites a file. */
