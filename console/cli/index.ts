@@ -17,10 +17,14 @@ import { type ConfigFile, configFilePath, loadConfigFile } from './config/file.j
 import { resolveSettings, type Sources } from './config/resolve.js';
 import { type Rivals, rivalsOf, saysWhere, targetOf } from './config/target.js';
 import { chooseTarget } from './output/choose-target.js';
-import { type Io, Output } from './output/output.js';
+import { type Io, Output, type OutputOptions } from './output/output.js';
+import { outputFailure, processIo } from './output/process-streams.js';
 
 const stopGraceMs = 300;
-const exitOnSignal = { SIGINT: 130, SIGTERM: 143 } as const;
+/** Longest wait for a reader of the last error or log lines. */
+const lastLinesMaxMs = 1_000;
+const exitOnSignal = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
+type StopSignal = keyof typeof exitOnSignal;
 /** Longest lines in help; longer ones are hard to read. */
 const helpWidthMax = 100;
 
@@ -29,11 +33,10 @@ const allCommands = () => import('./commands/index.js');
 type Tree = Pick<Awaited<ReturnType<typeof allCommands>>, 'commands' | 'root'>;
 
 export async function main(args: readonly string[]): Promise<void> {
-  const { stdin, stdout, stderr, env } = process;
-  for (const stream of [stdout, stderr]) stream.on('error', leaveWhenReaderIsGone);
-  const code = await runCli(args, { stdin, stdout, stderr, env });
-  // Exit without waiting for open handles, such as a socket that closes slowly, but only after all output was written.
-  await Promise.all([stdout, stderr].map((stream) => new Promise((resolve) => stream.write('', resolve))));
+  const io = processIo();
+  const code = await runCli(args, io);
+  await Promise.race([io.flush?.(), sleep(lastLinesMaxMs)]);
+  // Exit without waiting for open handles, such as a socket that closes slowly.
   process.exit(code);
 }
 
@@ -42,28 +45,37 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
   if (args[0] === '__complete') return printCompletions(args.slice(1), io, await allCommands());
   // Until the settings are resolved, errors use the format that the raw words ask for.
   let out = new Output(io, { json: args.includes('--json'), quiet: false, noColor: (io.env['NO_COLOR'] ?? '') !== '' });
+  let isDaemon = false;
   try {
     const line = (await readAlone(args)) ?? (await readLine(args));
-    const { command } = line;
-    if (line.wantsVersion) {
-      out.print(`quorate ${softwareVersion}`);
-      return 0;
-    }
-    if (line.wantsHelp || command.path[0] === 'help') {
-      showHelp(line, out, await allCommands());
-      return 0;
-    }
-    // `support-bundle` uses -o for a file instead of the output format.
-    const { output: _file, ...others } = line.flags;
-    const isFile = Object.values(command.settings).some(({ flag }) => flag === outputSettings.format.flag);
-    const flags = isFile ? others : line.flags;
-    out = new Output(io, resolveSettings(outputSettings, { flags, env: io.env, file: null }));
-    if (command.execute === undefined) return refuseGroup(line, out, await allCommands());
-    return await runCommand(line, out);
+    const isQuestion = line.wantsVersion || line.wantsHelp || line.command.path[0] === 'help';
+    if (!isQuestion) out = new Output(io, outputOptionsOf(line, io));
+    isDaemon = !isQuestion && line.command.runsUntilStopped === true;
+    const code = isQuestion ? await answerQuestion(line, out) : await runCommand(line, out);
+    // A daemon prints only its log, whose fate must not decide the exit code.
+    const failure = isDaemon || code > 128 ? null : await outputFailure(io);
+    if (failure === null) return code;
+    out.error(failure);
+    return code === 0 ? 1 : code;
   } catch (error) {
     out.error(error);
+    if (!isDaemon) await io.flush?.();
     return exitCodeOf(error);
   }
+}
+
+function outputOptionsOf({ command, flags }: ParsedLine, { env }: Io): OutputOptions {
+  // `support-bundle` uses -o for a file instead of the output format.
+  const { output: _file, ...others } = flags;
+  const isFile = Object.values(command.settings).some(({ flag }) => flag === outputSettings.format.flag);
+  return resolveSettings(outputSettings, { flags: isFile ? others : flags, env, file: null });
+}
+
+/** Prints the version or the help. */
+async function answerQuestion(line: ParsedLine, out: Output): Promise<ExitCode> {
+  if (line.wantsVersion) out.print(`quorate ${softwareVersion}`);
+  else showHelp(line, out, await allCommands());
+  return 0;
 }
 
 async function readLine(args: readonly string[]): Promise<ParsedLine> {
@@ -90,19 +102,25 @@ async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
   }
 }
 
-async function runCommand({ command, flags, words }: ParsedLine, out: Output): Promise<ExitCode> {
+async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
+  const { command, flags, words } = line;
+  if (command.execute === undefined) return refuseGroup(line, out, await allCommands());
   const { env } = out.io;
   const stop = new AbortController();
-  let signalled: keyof typeof exitOnSignal | undefined;
-  const onSignal = (signal: keyof typeof exitOnSignal): void => {
-    // A second signal means that the user does not want to wait for an orderly stop.
-    if (signalled !== undefined) process.exit(exitOnSignal[signal]);
-    signalled = signal;
-    stop.abort();
-  };
-  const onInterrupt = (): void => onSignal('SIGINT');
-  const onTerminate = (): void => onSignal('SIGTERM');
-  process.on('SIGINT', onInterrupt).on('SIGTERM', onTerminate);
+  let signalled: StopSignal | undefined;
+  // A daemon decides by itself what SIGHUP means.
+  const stopSignals: readonly StopSignal[] =
+    command.runsUntilStopped === true ? ['SIGINT', 'SIGTERM'] : ['SIGHUP', 'SIGINT', 'SIGTERM'];
+  const listeners = stopSignals.map((signal) => {
+    const listener = (): void => {
+      // A second signal means that the user does not want to wait for an orderly stop.
+      if (signalled !== undefined) process.exit(exitOnSignal[signal]);
+      signalled = signal;
+      stop.abort();
+    };
+    process.on(signal, listener);
+    return { signal, listener };
+  });
   const interrupted = (): ExitCode | undefined =>
     signalled === undefined || command.runsUntilStopped === true ? undefined : exitOnSignal[signalled];
   try {
@@ -110,7 +128,7 @@ async function runCommand({ command, flags, words }: ParsedLine, out: Output): P
       command.changes?.(words, flags) === true ? chooseTarget(out, stop.signal, rivals, name) : Promise.resolve('file'),
     );
     const target = asksControllers(command) ? targetOf(sources) : null;
-    const working = command.execute?.({ out, env, signal: stop.signal, target }, sources, words);
+    const working = command.execute({ out, env, signal: stop.signal, target }, sources, words);
     const code =
       command.runsUntilStopped === true ? await working : await Promise.race([working, tooSlowToStop(stop.signal)]);
     return interrupted() ?? code ?? 0;
@@ -119,7 +137,7 @@ async function runCommand({ command, flags, words }: ParsedLine, out: Output): P
     if (code !== undefined) return code;
     throw error;
   } finally {
-    process.off('SIGINT', onInterrupt).off('SIGTERM', onTerminate);
+    for (const { signal, listener } of listeners) process.off(signal, listener);
   }
 }
 
@@ -221,10 +239,4 @@ async function askFor(question: Question, io: Io, { root, commands }: Tree): Pro
     // The words typed so far are invalid, or the config file is broken. The command will report that; completion stays silent.
     return { type: 'words', words: [] };
   }
-}
-
-/** The reader of the output has ended, as in `quorate events | head`. */
-function leaveWhenReaderIsGone(error: NodeJS.ErrnoException): void {
-  if (error.code === 'EPIPE') process.exit(0);
-  throw error;
 }

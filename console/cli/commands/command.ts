@@ -10,8 +10,8 @@ import type { Completes, SettingTable, SettingValues } from '../config/setting.j
 import { type Target, targetText } from '../config/target.js';
 import type { Output } from '../output/output.js';
 
-/** 0 done, 1 refused or failed, 2 usage; 130 and 143: ended by SIGINT or SIGTERM. */
-export type ExitCode = 0 | 1 | 2 | 130 | 143;
+/** 0 done, 1 refused or failed, 2 usage; 129, 130 and 143: ended by SIGHUP, SIGINT or SIGTERM. */
+export type ExitCode = 0 | 1 | 2 | 129 | 130 | 143;
 
 export interface Argument<T> {
   /** Name of the argument in help, e.g. `ID`. */
@@ -39,7 +39,7 @@ export interface Example {
 export interface CommandContext {
   readonly out: Output;
   readonly env: NodeJS.ProcessEnv;
-  /** Aborted by SIGINT and SIGTERM. */
+  /** Aborted by SIGINT and SIGTERM; unless the command runs until it is stopped, also by SIGHUP. */
   readonly signal: AbortSignal;
   /** The cluster that the command uses, and the source of that choice; null for commands without a cluster. */
   readonly target: Target | null;

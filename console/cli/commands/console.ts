@@ -5,6 +5,7 @@ import { clientSettings, setting } from '../config/common.js';
 import { choice, onOff, path, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
 import { type ClientSettings, type Session, withSession } from './session.js';
+import { aborted } from './signals.js';
 
 export const themes = ['dark', 'light', 'colour-blind', 'none'] as const;
 
@@ -73,12 +74,13 @@ export const consoleCommand = defineCommand({
     import('../../screens/app.js').catch(() => undefined);
     const { clustersOf, settingsOf, originOf } = await import('./cluster/clusters.js');
     const clusters = clustersOf(context, given.insecure);
+    const terminalGone = aborted(out.whileRead(context.signal)).then(() => null);
     let target = context.target;
     let settings: ClientSettings = given;
     for (;;) {
       const on = { cluster: settings.cluster, operator: settings.as, clusters, origin: originOf(context, target) };
       const next = await withSession(context, settings, (session) =>
-        showConsole(context, { ...session, ...on }, given),
+        Promise.race([showConsole(context, { ...session, ...on }, given), terminalGone]),
       );
       if (next === null) return;
       ({ given: settings, target } = settingsOf(context, next, given.insecure));

@@ -19,6 +19,10 @@ export interface Io {
   readonly stdout: Stream;
   readonly stderr: Stream;
   readonly env: NodeJS.ProcessEnv;
+  /** Aborted, with the error as its reason, once stdout cannot be written. */
+  readonly stdoutLost?: AbortSignal;
+  /** Waits until everything that was written has left the process. */
+  readonly flush?: () => Promise<void>;
 }
 
 export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';
@@ -76,6 +80,12 @@ export class Output {
 
   get io(): Io {
     return this.#io;
+  }
+
+  /** For commands that print until they are stopped: `signal`, but also aborted once stdout cannot be written. */
+  whileRead(signal: AbortSignal): AbortSignal {
+    const { stdoutLost } = this.#io;
+    return stdoutLost === undefined ? signal : AbortSignal.any([signal, stdoutLost]);
   }
 
   style(style: Style, text: string, stream: Stream = this.#io.stdout): string {

@@ -11,7 +11,8 @@ export interface Watch {
   show(): Promise<{ readonly json: unknown; readonly lines: readonly string[] }>;
 }
 
-export async function watch(out: Output, { signal, everyMs = watchEveryMs, show }: Watch): Promise<void> {
+export async function watch(out: Output, { signal: stop, everyMs = watchEveryMs, show }: Watch): Promise<void> {
+  const signal = out.whileRead(stop);
   while (!signal.aborted) {
     const { json, lines } = await show();
     if (signal.aborted) return;

@@ -123,7 +123,8 @@ export const eventsCommand = defineCommand({
     if (until !== undefined && typeof since === 'object' && 'index' in since)
       throw usageError('--until cannot be used with an index', 'Give --since a time too, such as 2h.');
     return withSession(context, given, async (session) => {
-      const { out, signal } = context;
+      const { out } = context;
+      const signal = out.whileRead(context.signal);
       const done = new AbortController();
       const end = (): void => done.abort();
       signal.addEventListener('abort', end);

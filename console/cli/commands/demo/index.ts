@@ -96,16 +96,20 @@ export const demoCommand = defineCommand({
     }
     const natsProgram = findNatsServer(context.env);
     const directory = DemoDirectory.open(given.dataDirectory, given.keep, context.env);
-    await runDemo(context, {
-      ...given,
-      directory,
-      natsProgram,
-      mode: given.keep ? 'keep' : given.headless ? 'headless' : 'console',
-      stopArguments: [
-        'demo --stop',
-        ...(given.dataDirectory === undefined ? [] : [`--data-dir ${shellWord(given.dataDirectory)}`]),
-      ].join(' '),
-    });
+    const signal = given.keep ? context.signal : context.out.whileRead(context.signal);
+    await runDemo(
+      { ...context, signal },
+      {
+        ...given,
+        directory,
+        natsProgram,
+        mode: given.keep ? 'keep' : given.headless ? 'headless' : 'console',
+        stopArguments: [
+          'demo --stop',
+          ...(given.dataDirectory === undefined ? [] : [`--data-dir ${shellWord(given.dataDirectory)}`]),
+        ].join(' '),
+      },
+    );
     return 0;
   },
 });

@@ -61,7 +61,7 @@ const exitCodes = [
   ['0', 'Done.'],
   ['1', 'Refused, or failed; for quorate status: the cluster needs attention now.'],
   ['2', 'The command line or the configuration is not valid.'],
-  ['130, 143', 'Ended by SIGINT or SIGTERM.'],
+  ['129, 130, 143', 'Ended by SIGHUP, SIGINT or SIGTERM.'],
 ] as const;
 
 const files = [

@@ -1,5 +1,5 @@
 /** `quorate export`: writes the whole model as text. */
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { reasonOf } from '../../../../messaging/text/text-file.js';
@@ -10,6 +10,7 @@ import { countsInWords, plural } from '../../../state/words/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { choice, path } from '../../config/setting.js';
 import type { Io } from '../../output/output.js';
+import { writeAll } from '../../output/process-streams.js';
 import { ProgressLine } from '../../output/progress.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -112,8 +113,4 @@ function writeToFile(file: string, made: ExportFile, syntax: ExportSyntax): void
       cause: error,
     });
   }
-}
-
-function writeAll(handle: number, bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(handle, bytes, at);
 }

@@ -112,13 +112,16 @@ export const modelCreateCommand = defineCommand({
       return { kind, id: each.id, name: each.name, tags: withoutNulls(each.tags ?? {}), spec: each.spec ?? {} };
     });
     return withSession(context, given, async ({ client }) => {
-      for (const draft of drafts)
+      for (const draft of drafts) {
+        context.signal.throwIfAborted();
+        const created = client.request('model.create', draft);
         report(
           context,
           'created',
-          await context.out.during(`Creating ${draft.kind} ${draft.name}`, client.request('model.create', draft)),
+          await context.out.during(`Creating ${draft.kind} ${draft.name}`, created),
           drafts.length,
         );
+      }
     });
   },
 });
@@ -149,6 +152,7 @@ export const modelUpdateCommand = defineCommand({
     const documents = await documentsOf(given, {});
     return withSession(context, given, async ({ client }) => {
       for (const [place, each] of documents.entries()) {
+        context.signal.throwIfAborted();
         const kind = kindOf(each, given.kind);
         const ref = given.ref ?? each.id ?? each.name;
         if (ref === undefined)
