@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  type Authenticator,
   connect,
   credsAuthenticator,
   type FirstConnectFn,
@@ -11,11 +12,17 @@ import {
   type ConnectionOptions as NatsOptions,
   nkeyAuthenticator,
   type Status,
+  tokenAuthenticator,
+  usernamePasswordAuthenticator,
 } from 'nats';
 import { QuorateError } from '../errors.js';
-import { readCreds, readSeed, tlsMaterial } from './credential-files.js';
-import { natsFailureOf } from './failure.js';
-import { inOrder, ownFirst } from './server-order.js';
+import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
+import { expiriesOf } from './expiry.js';
+import { exceededLimitOf, natsFailureOf } from './failure.js';
+import { isHangUp, refusalAfterGreeting } from './hang-up.js';
+import { leaveLameDucks } from './lame-duck.js';
+import { explainOutages } from './outage.js';
+import { addressOf, inOrder, ownFirst } from './server-order.js';
 import { watchOver } from './watchdog.js';
 
 export type { Msg, NatsConnection, Subscription } from 'nats';
@@ -39,7 +46,11 @@ export interface ConnectionOptions {
   readonly user?: string;
   readonly password?: string;
   readonly token?: string;
-  /** File that holds an NKey seed; read anew at each attempt to connect, so that a new key needs no restart. */
+  /** Replaces `password`. Like all files below, it is read at each attempt to connect, so that a renewal needs no restart. */
+  readonly passwordFile?: string;
+  /** Replaces `token`. */
+  readonly tokenFile?: string;
+  /** File that holds an NKey seed. */
   readonly nkeySeedFile?: string;
   /** File made by `nsc`, holding a JWT and a seed. */
   readonly credsFile?: string;
@@ -52,7 +63,7 @@ export interface ConnectionOptions {
    * credentials are refused: the server may accept them again.
    */
   readonly waitForServer?: boolean;
-  /** Time to keep trying for the first connection, instead of failing at the first attempt. */
+  /** Like `waitForServer`, but gives up the first connection after this time. */
   readonly waitMs?: number;
   /**
    * Interval of the round trips that prove the connection. Without an answer within a second, the client reconnects. Default
@@ -65,6 +76,11 @@ export interface ConnectionOptions {
   readonly noEcho?: boolean;
   /** Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS. */
   readonly inbox?: string;
+  /**
+   * Called when the connection has been down for a second, or its first attempt takes that long: once for each server with the
+   * reason why it cannot be used, and again when that reason changes.
+   */
+  readonly onConnectFailure?: (failure: QuorateError) => void;
 }
 
 /** Default of {@link ConnectionOptions.provenEveryMs}. */
@@ -75,20 +91,45 @@ const reconnectJitterMs = 100;
 const refusedWaitMs = 2_000;
 /** Refusals in a row that end the first attempt to connect. */
 const refusalsMax = 2;
+/** The reason for a refusal after the login is lost in about one of three attempts, because the server closes the socket. */
+const trialsMax = 12;
 
 /** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
 export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
+  const { servers, onConnectFailure: report } = options;
+  const failureAt = (server: string): Promise<QuorateError | null> => tryServer(server, options);
+  const connecting = connectAs(options);
+  if (report !== undefined) void explainOutages(connecting, { servers, failureAt, report });
   try {
-    const connection = await connectAs(options);
+    const connection = await connecting;
     void watchOver(connection, options.provenEveryMs ?? provenEveryMs, options.patienceMs);
+    void leaveLameDucks(connection, async (server) => (await failureAt(server)) === null);
     return connection;
   } catch (error) {
-    throw asConnectionError(error, options.servers);
+    const found = isHangUp(error) ? await Promise.all(servers.map(failureAt)) : [];
+    throw found.find((failure) => failure?.code === 'nats-refused') ?? asConnectionError(error, servers, options);
   }
 }
 
-function connectAs(options: ConnectionOptions): Promise<NatsConnection> {
-  if (options.waitForServer === true) return connectForEver(options);
+/** Makes a trial connection to one server, and returns its error; null if the server accepted it. */
+async function tryServer(server: string, options: ConnectionOptions): Promise<QuorateError | null> {
+  for (let trials = 1; ; trials += 1) {
+    try {
+      const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false });
+      const trial = await connect({ ...natsOptions, servers: [addressOf(server)], reconnect: false });
+      await trial.close();
+      return null;
+    } catch (error) {
+      const reason = isHangUp(error) && trials === 1 ? await refusalAfterGreeting(server) : null;
+      if (reason !== null || !isHangUp(error) || trials === trialsMax)
+        return asConnectionError(reason ?? error, [server], options);
+    }
+  }
+}
+
+async function connectAs(options: ConnectionOptions): Promise<NatsConnection> {
+  if (options.waitForServer === true)
+    return connectPersistently({ ...toNatsOptions(options), waitOnFirstConnect: untilRefused() });
   return options.waitMs === undefined ? connect(toNatsOptions(options)) : connectWithin(options, options.waitMs);
 }
 
@@ -103,21 +144,22 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
   // The library tells `waitOnFirstConnect` of each failed attempt, unless the host name was not found. So a second attempt
   // without any reason for the first one means that.
   const unexplained = (): Error => new Error(attempts > 1 ? 'its host name is not found' : 'no answer in time');
-  const connecting = connect({
-    ...natsOptions,
-    // Share the time among the servers, so that one that hangs leaves time for the others.
-    timeout: Math.min(natsOptions.timeout ?? waitMs, Math.ceil(waitMs / options.servers.length)),
-    waitOnFirstConnect: (failure) => {
-      reason = failure.error;
-      return performance.now() < lastAttemptAt && goesOn(failure);
+  const connecting = connectPersistently(
+    {
+      ...natsOptions,
+      // Share the time among the servers, so that one that hangs leaves time for the others.
+      timeout: Math.min(natsOptions.timeout ?? waitMs, Math.ceil(waitMs / options.servers.length)),
+      waitOnFirstConnect: (failure) => {
+        reason = failure.error;
+        return performance.now() < lastAttemptAt && goesOn(failure);
+      },
     },
-    reconnectDelayHandler: () => {
+    () => {
       attempts += 1;
       // Only an error ends the attempts for a host name that is not found.
       if (!isConnected && performance.now() > lastAttemptAt) throw unexplained();
-      return reconnectWaitMs + Math.random() * reconnectJitterMs;
     },
-  });
+  );
   const timer = new AbortController();
   const late = sleep(waitMs, null, { signal: timer.signal }).catch(() => null);
   try {
@@ -137,16 +179,18 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
 }
 
 /**
- * Refused credentials end the first attempt to connect. After that the attempts go on, because an operator may be replacing a
- * key.
+ * Once connected, keeps reconnecting even if the credentials are refused, because they may be renewed later. `beforeAttempt` ends
+ * the attempts by throwing.
  */
-async function connectForEver(options: ConnectionOptions): Promise<NatsConnection> {
+async function connectPersistently(natsOptions: NatsOptions, beforeAttempt?: () => void): Promise<NatsConnection> {
   let isRefused = false;
   const connection = await connect({
-    ...toNatsOptions(options),
-    waitOnFirstConnect: untilRefused(),
+    ...natsOptions,
     ignoreAuthErrorAbort: true,
-    reconnectDelayHandler: () => (isRefused ? refusedWaitMs : reconnectWaitMs) + Math.random() * reconnectJitterMs,
+    reconnectDelayHandler: () => {
+      beforeAttempt?.();
+      return (isRefused ? refusedWaitMs : reconnectWaitMs) + Math.random() * reconnectJitterMs;
+    },
   });
   void (async () => {
     for await (const status of connection.status()) {
@@ -173,9 +217,9 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
     servers: [...servers],
     ...(options.inOrder === true ? { noRandomize: true, reconnectToServer: inOrder(servers) } : {}),
     name: options.name,
-    user: options.user,
-    pass: options.password,
-    token: options.token,
+    user: options.passwordFile === undefined ? options.user : undefined,
+    pass: options.passwordFile === undefined ? options.password : undefined,
+    token: options.tokenFile === undefined ? options.token : undefined,
     authenticator: authenticatorOf(options),
     tls: tls === undefined ? undefined : tlsOptions(tls),
     timeout: options.connectTimeoutMs ?? 5_000,
@@ -215,38 +259,58 @@ function asksForTls(server: string): boolean {
 }
 
 function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator'] {
-  if (options.credsFile !== undefined)
-    return credsAuthenticator(new TextEncoder().encode(readCreds(options.credsFile)));
-  if (options.nkeySeedFile !== undefined) {
-    return seedAuthenticator(options.nkeySeedFile);
-  }
+  const { credsFile, nkeySeedFile, tokenFile, passwordFile, user = '' } = options;
+  const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+  if (credsFile !== undefined) return renewed(() => credsAuthenticator(bytesOf(readCreds(credsFile))));
+  if (nkeySeedFile !== undefined) return renewed(() => nkeyAuthenticator(bytesOf(readSeed(nkeySeedFile))));
+  if (tokenFile !== undefined) return renewed(() => tokenAuthenticator(readSecret(tokenFile)));
+  if (passwordFile !== undefined) return renewed(() => usernamePasswordAuthenticator(user, readSecret(passwordFile)));
   return undefined;
 }
 
-/** @throws QuorateError `invalid-config` where there is no seed in the file now. */
-function seedAuthenticator(path: string): NatsOptions['authenticator'] {
-  const read = (): ReturnType<typeof nkeyAuthenticator> => nkeyAuthenticator(new TextEncoder().encode(readSeed(path)));
-  let last = read();
-  return (nonce) => {
-    try {
-      last = read();
-    } catch {
-      // The seed file is missing or being replaced: go on with the last seed that was read.
-    }
-    return last(nonce);
-  };
+/** Makes the authenticator again at each attempt to connect. @throws QuorateError `invalid-config` if its file is unusable now. */
+function renewed(make: () => Authenticator): Authenticator {
+  const current = renewable(make);
+  return (nonce) => current()(nonce);
 }
 
-export function asConnectionError(error: unknown, servers: readonly string[]): QuorateError {
+export function asConnectionError(
+  error: unknown,
+  servers: readonly string[],
+  files: Pick<ConnectionOptions, 'credsFile' | 'tls'> = {},
+): QuorateError {
   if (error instanceof QuorateError) return error;
   const where = servers.join(', ');
-  const reason = error instanceof Error ? error.message : String(error);
+  const reason = reasonOf(error);
   const failure = natsFailureOf(error);
-  if (failure === 'unknown-credentials' || failure === 'not-permitted')
-    return new QuorateError('nats-refused', `the NATS server at ${where} refused the connection: ${reason}`, {
+  const refused = `the NATS server at ${where} refused the connection: ${reason}`;
+  if (exceededLimitOf(error) !== undefined)
+    return new QuorateError('nats-refused', refused, {
+      remedy: 'Raise that limit of the NATS server or account; `quorate check nats` shows what Quorate needs.',
       cause: error,
     });
-  if (error instanceof Error && 'code' in error && strangersCodes.has(String(error.code)))
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  if (failure === 'unknown-credentials' || failure === 'not-permitted' || tlsRefusal.test(`${code} ${reason}`)) {
+    // The server does not say that credentials have expired.
+    const expired = expiriesOf(files).find(({ expiresAt }) => expiresAt <= Date.now());
+    if (expired === undefined) return new QuorateError('nats-refused', refused, { cause: error });
+    const since = `${expired.subject} expired at ${new Date(expired.expiresAt).toISOString()}`;
+    return new QuorateError('nats-refused', `${refused}; ${since}`, {
+      remedy: `Renew ${expired.file}. A running controller or router reads it again by itself.`,
+      cause: error,
+    });
+  }
+  if (isHangUp(error))
+    return new QuorateError('nats-unreachable', `the connection to ${where} was closed during the login: ${reason}`, {
+      remedy: 'Read the log of the NATS server: it may be at its limit of connections, or refuse the TLS settings.',
+      cause: error,
+    });
+  if (code === 'CERT_HAS_EXPIRED')
+    return new QuorateError('nats-unreachable', `the certificate of the NATS server at ${where} has expired`, {
+      remedy: 'Renew the certificate of the server, and reload the server.',
+      cause: error,
+    });
+  if (strangersCodes.has(code))
     return new QuorateError(
       'nats-unreachable',
       `the certificate of the NATS server at ${where} is not signed by a trusted authority`,
@@ -254,6 +318,16 @@ export function asConnectionError(error: unknown, servers: readonly string[]): Q
     );
   return new QuorateError('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
 }
+
+/** OpenSSL's messages contain addresses of memory and of source code, but its errors have the reason in a field. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if ('reason' in error && typeof error.reason === 'string') return error.reason;
+  return /SSL routines:[^:]*:([^:]+):/.exec(error.message)?.[1] ?? error.message;
+}
+
+/** TLS alerts by which a server refuses the certificate of a client. */
+const tlsRefusal = /alert.(bad.certificate|certificate.(required|expired|unknown|revoked)|unknown.ca)/i;
 
 /** Codes of TLS errors that mean: the server's certificate comes from an authority that is not trusted here. */
 const strangersCodes: ReadonlySet<string> = new Set([

@@ -1,10 +1,11 @@
 /**
- * Reads seeds, creds files and certificates. They are checked before connecting, because a damaged file would otherwise look like
- * a server that refuses. Certificates are read at each attempt to connect, so renewed ones need no restart.
+ * Reads passwords, tokens, seeds, creds files and certificates. They are checked before connecting, because a damaged file would
+ * otherwise look like a server that refuses. They are read again at each attempt to connect, so renewed ones need no restart.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
+import { shellWord } from '../text/shell-word.js';
 import { readTextFile } from '../text/text-file.js';
 import { publicKeyOf } from './nkeys.js';
 
@@ -19,6 +20,29 @@ export interface TlsMaterial {
   readonly ca: string | undefined;
   readonly cert: string | undefined;
   readonly key: string | undefined;
+}
+
+/**
+ * Calls `read` now, and returns a function that calls it again. While a file is missing or half written, as during its renewal,
+ * that function returns the last good value.
+ */
+export function renewable<T>(read: (last?: T) => T): () => T {
+  let last = read();
+  return () => {
+    try {
+      last = read(last);
+    } catch {
+      // The next attempt to connect reads the file again.
+    }
+    return last;
+  };
+}
+
+/** Reads a password or a token. @throws QuorateError `invalid-config` if the file cannot be read or is empty. */
+export function readSecret(path: string, remedy = 'Give the file that contains the password or token.'): string {
+  const secret = readTextFile(path, { remedy }).trim();
+  if (secret !== '') return secret;
+  throw new QuorateError('invalid-config', `${path} is empty`, { remedy });
 }
 
 /** @throws QuorateError `invalid-config` where there is no seed in the file now. */
@@ -46,19 +70,12 @@ export function readCreds(path: string): string {
  * Returns a function that reads the files again. @throws QuorateError `invalid-config` where a file does not hold what it should.
  */
 export function tlsMaterial(files: TlsFiles): () => TlsMaterial {
-  let last = readTls(files);
-  check(last, files);
-  return () => {
-    try {
-      const now = readTls(files);
-      const isSame = now.ca === last.ca && now.cert === last.cert && now.key === last.key;
-      if (!isSame) check(now, files);
-      last = now;
-    } catch {
-      // The files are being replaced: the last good ones stay in use until then.
-    }
-    return last;
-  };
+  return renewable<TlsMaterial>((last) => {
+    const now = readTls(files);
+    const isSame = last !== undefined && now.ca === last.ca && now.cert === last.cert && now.key === last.key;
+    if (!isSame) check(now, files);
+    return now;
+  });
 }
 
 function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsMaterial {
@@ -79,7 +96,7 @@ function readPem(path: string): string {
   } catch (error) {
     if (!(error instanceof QuorateError) || !isBinaryCertificate(path)) throw error;
     throw new QuorateError('invalid-config', `${path} is a binary certificate (DER), but PEM is needed`, {
-      remedy: `Convert it: openssl x509 -inform der -in ${path} -out ${path}.pem`,
+      remedy: `Convert it: openssl x509 -inform der -in ${shellWord(path)} -out ${shellWord(`${path}.pem`)}`,
     });
   }
 }

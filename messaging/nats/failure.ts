@@ -39,6 +39,17 @@ export function natsFailureOf(error: unknown): NatsFailure {
   return failures[error.name] ?? failures[code] ?? natsFailureOf(error.cause);
 }
 
+/** A limit of the server, the account or the user. */
+export type NatsLimit = 'connections' | 'subscriptions' | 'payload';
+
+/** The limit that the server reports as exceeded; undefined for any other error. The library passes on only the server's text. */
+export function exceededLimitOf(error: unknown): NatsLimit | undefined {
+  if (!(error instanceof Error)) return undefined;
+  if (/maximum (account active )?connections exceeded/i.test(error.message)) return 'connections';
+  if (/maximum subscriptions exceeded/i.test(error.message)) return 'subscriptions';
+  return /maximum payload violation/i.test(error.message) ? 'payload' : undefined;
+}
+
 /** The subject that the server did not let a connection publish or subscribe to; undefined for any other error. */
 export function denialOf(error: Error): { readonly operation: string; readonly subject: string } | undefined {
   if (error.name !== 'PermissionViolationError' || !('operation' in error && 'subject' in error)) return undefined;

@@ -6,5 +6,10 @@ export const natsRoundTripWarnMs = 20;
 export const natsRoundTripFailMs = 150;
 /** An append carries up to 256 KiB of entries, and an envelope. */
 export const maxPayloadNeededBytes = 512 * 1024;
+/** A controller keeps this many connections open, and opens one more for a moment to test a server. */
+export const connectionsPerController = 3;
+/** NATS limits subscriptions per connection. The busiest connection of a leader has about 20, and more during some requests. */
+export const controllerSubscriptionsNeeded = 32;
+export const routerSubscriptionsNeeded = 8;
 /** Major and minor version of nats-server. */
 export const natsServerVersionMin: readonly [number, number] = [2, 9];

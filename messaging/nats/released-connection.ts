@@ -31,7 +31,7 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
     ignoreAuthErrorAbort: waits,
     pingInterval: pingIntervalMs,
   }).catch((error: unknown) => {
-    throw asConnectionError(error, options.servers);
+    throw asConnectionError(error, options.servers, options);
   });
 }
 

@@ -9,8 +9,10 @@ export const lacks = ['authentication', 'tls'] as const;
 /** `reached`: all known addresses of the servers. Connections within one machine need no protection. */
 export function lacksOf(reached: readonly string[], credentials: Omit<ConnectionOptions, 'servers' | 'name'>): Lack[] {
   if (reached.every(isLoopback)) return [];
-  const { user, token, nkeySeedFile, credsFile, tls } = credentials;
-  const isAuthenticated = [user, token, nkeySeedFile, credsFile, tls?.certFile].some((each) => each !== undefined);
+  const { user, token, tokenFile, nkeySeedFile, credsFile, tls } = credentials;
+  const isAuthenticated = [user, token, tokenFile, nkeySeedFile, credsFile, tls?.certFile].some(
+    (each) => each !== undefined,
+  );
   const isEncrypted = tls !== undefined || reached.every((server) => server.startsWith('tls://'));
   return [...(isAuthenticated ? [] : ['authentication' as const]), ...(isEncrypted ? [] : ['tls' as const])];
 }

@@ -9,6 +9,7 @@ import { connectNats } from '../../messaging/nats/released-connection.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
+import { createAccount } from './accounts.js';
 
 const certificates = path.join(checkoutRoot, 'test', 'messaging', 'certificates');
 const certificate = (name: string): string => path.join(certificates, name);
@@ -78,24 +79,10 @@ test('an NKey, from a file that holds its seed', async (t) => {
 });
 
 test('a creds file', async (t) => {
-  const [operator, account, user] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createUser()];
-  const operatorJwt = jwt(operator, operator.getPublicKey(), { type: 'operator', version: 2 });
-  const limits = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, wildcards: true, conn: -1, leaf: -1 };
-  const accountJwt = jwt(operator, account.getPublicKey(), { type: 'account', version: 2, limits });
-  const userJwt = jwt(account, user.getPublicKey(), { type: 'user', version: 2, subs: -1, data: -1, payload: -1 });
-  const config = [
-    `operator: ${operatorJwt}`,
-    'resolver: MEMORY',
-    `resolver_preload: { ${account.getPublicKey()}: ${accountJwt} }`,
-  ].join('\n');
-  const { url } = await startNatsServer({ config });
+  const account = createAccount();
+  const { url } = await startNatsServer({ config: account.config });
   const credsFile = path.join(temporaryDirectory('creds'), 'user.creds');
-  const seed = new TextDecoder().decode(user.getSeed());
-  writeFileSync(
-    credsFile,
-    `-----BEGIN NATS USER JWT-----\n${userJwt}\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`,
-    { mode: 0o600 },
-  );
+  writeFileSync(credsFile, account.creds(), { mode: 0o600 });
   t.is(await outcomeOf({ servers: [url], credsFile }), 'connected');
   t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
 });
@@ -123,12 +110,3 @@ test('nobody there', async (t) => {
   const unknown = { instanceOf: QuorateError, message: /host name is not found/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: [nowhere], waitMs: 2_000 }), unknown);
 });
-
-/** A JWT as NATS signs them: ed25519 over header and claims. */
-function jwt(issuer: nkeys.KeyPair, subject: string, nats: Readonly<Record<string, unknown>>): string {
-  const encoded = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('base64url');
-  const now = Math.floor(Date.now() / 1_000);
-  const claims = { jti: `${subject}-${now}`, iat: now, iss: issuer.getPublicKey(), name: 'test', sub: subject, nats };
-  const signed = `${encoded({ typ: 'JWT', alg: 'ed25519-nkey' })}.${encoded(claims)}`;
-  return `${signed}.${Buffer.from(issuer.sign(new TextEncoder().encode(signed))).toString('base64url')}`;
-}

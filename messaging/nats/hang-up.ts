@@ -1,0 +1,33 @@
+/**
+ * Recovers the reason of a server that refuses a client and closes the socket at once, as it does at its limit of connections. The
+ * client is then often still writing its login, and sees only a broken socket.
+ */
+import { connect } from 'node:net';
+import { addressOf } from './server-order.js';
+
+/** A refusal follows the greeting immediately. */
+const listenMs = 200;
+const greetingBytesMax = 64 * 1024;
+
+export function isHangUp(error: unknown): boolean {
+  return error instanceof Error && /\b(EPIPE|ECONNRESET)\b|^connection closed$|socket disconnected/.test(error.message);
+}
+
+/** Connects without writing anything, and returns the error that the server sends after its greeting; null if there is none. */
+export function refusalAfterGreeting(server: string): Promise<Error | null> {
+  const { hostname, port } = new URL(`nats://${addressOf(server)}`);
+  return new Promise((resolve) => {
+    let heard = '';
+    const socket = connect({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port), timeout: listenMs });
+    socket.on('data', (bytes) => {
+      heard += bytes.toString();
+      if (heard.length > greetingBytesMax) socket.destroy();
+    });
+    socket.on('timeout', () => socket.destroy());
+    socket.on('error', () => undefined);
+    socket.on('close', () => {
+      const reason = /^-ERR '([ -~]+)'\r?$/m.exec(heard)?.[1];
+      resolve(reason === undefined ? null : new Error(reason));
+    });
+  });
+}

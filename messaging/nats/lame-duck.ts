@@ -1,0 +1,45 @@
+/**
+ * Leaves a server that announces lame duck mode, which precedes its shutdown. The connection moves only once another server has
+ * accepted a trial connection, because the old server keeps working for a while and accepts no connection again.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NatsConnection } from 'nats';
+
+/** Clients wait a random part of this time before each trial, so that they do not all arrive at the other servers at once. */
+const spreadMs = 1_000;
+
+/** Runs until the connection is closed. `accepts` makes a trial connection to one server. */
+export async function leaveLameDucks(
+  connection: NatsConnection,
+  accepts: (server: string) => Promise<boolean>,
+): Promise<void> {
+  /** Aborted when the connection to the server that made the announcement has ended. */
+  let leaving: AbortController | undefined;
+  for await (const { type } of connection.status()) {
+    if (type === 'ldm' && leaving === undefined) {
+      leaving = new AbortController();
+      leave(connection, accepts, leaving.signal).catch(() => undefined);
+    } else if (type === 'disconnect') {
+      leaving?.abort();
+      leaving = undefined;
+    }
+  }
+  leaving?.abort();
+}
+
+async function leave(
+  connection: NatsConnection,
+  accepts: (server: string) => Promise<boolean>,
+  signal: AbortSignal,
+): Promise<void> {
+  for (;;) {
+    await sleep(Math.random() * spreadMs, undefined, { signal, ref: false });
+    for (const { listen } of connection.getServers()) {
+      if (listen === connection.getServer() || !(await accepts(listen))) continue;
+      // Reconnecting drops whatever has not been sent yet.
+      await connection.flush();
+      if (!signal.aborted) await connection.reconnect();
+      return;
+    }
+  }
+}
