@@ -4,6 +4,14 @@ import type { Certificate, ServerProbe } from './server-probe.js';
 export type Role = (typeof checkedRoles)[number];
 export const checkedRoles = ['controller', 'router', 'operator', 'read-only'] as const;
 
+/** What the server allowed after login. The counts end at what a deployment needs. */
+export interface Limits {
+  readonly payloadBytes: number;
+  readonly subscriptions: number;
+  /** Connections that could be opened besides those of other clients. */
+  readonly connections: number;
+}
+
 export interface ServerFacts {
   readonly url: string;
   readonly isLoopback: boolean;
@@ -18,8 +26,9 @@ export interface ServerFacts {
         readonly denied: readonly string[];
         /** Subjects that were not tested, because another client listens there. */
         readonly notTried: readonly string[];
+        readonly limits: Limits;
       }
-    | { readonly ok: false; readonly code: string; readonly reason: string }
+    | { readonly ok: false; readonly code: string; readonly reason: string; readonly remedy: string }
     | null;
 }
 

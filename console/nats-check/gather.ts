@@ -1,5 +1,4 @@
 /** Tests each NATS server: its own description, login, permissions, speed, and whether messages reach the other servers. */
-import { X509Certificate } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -9,11 +8,13 @@ import {
   NatsEvents,
   openConnection,
 } from '../../messaging/nats/connection.js';
+import { expiriesOf } from '../../messaging/nats/expiry.js';
 import { denialOf } from '../../messaging/nats/failure.js';
 import { isLoopback } from '../../messaging/nats/security.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
+import { tryLimits } from './limits.js';
 import { type Certificate, probeServer, type TlsGiven } from './server-probe.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
@@ -38,55 +39,68 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
   const given = readGiven(options.connection);
   const entered: Entered[] = [];
   try {
-    const servers = await Promise.all(
-      options.connection.servers.map((url) => tryServer(url, options, given.tls, entered)),
-    );
-    return {
-      now: Date.now(),
-      ...{ role, name, servers },
-      routes: await tryRoutes(entered, options),
-      ownCertificates: given.certificates,
-    };
+    const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
+    const routes = await tryRoutes(entered, options);
+    await Promise.allSettled(entered.map(({ connection }) => connection.close()));
+    // An account's limit of connections holds for all servers together, so each server is tested while no other one is used.
+    const servers: ServerFacts[] = [];
+    for (const login of logins) servers.push(login.isAccepted ? await tryServer(login.facts, options) : login.facts);
+    return { now: Date.now(), role, name, servers, routes, ownCertificates: given.certificates };
   } finally {
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
   }
 }
 
-async function tryServer(
+async function logIn(
   url: string,
   options: GatherOptions,
   tls: TlsGiven | undefined,
   entered: Entered[],
-): Promise<ServerFacts> {
-  const onLoopback = isLoopback(url);
-  let probe: ServerFacts['probe'];
+): Promise<{ readonly facts: ServerFacts; readonly isAccepted: boolean }> {
+  const probe = await probeServer(url, tls, options.timeoutMs).then(
+    (value) => ({ ok: true, value }) as const,
+    (error: unknown) => ({ ok: false, reason: reasonOf(error) }) as const,
+  );
+  const facts: ServerFacts = { url, isLoopback: isLoopback(url), probe, connection: null };
+  if (!probe.ok) return { facts, isAccepted: false };
   try {
-    probe = { ok: true, value: await probeServer(url, tls, options.timeoutMs) };
+    entered.push({ url, connection: await openConnection(connectionTo(url, options)) });
+    return { facts, isAccepted: true };
   } catch (error) {
-    return { url, isLoopback: onLoopback, probe: { ok: false, reason: reasonOf(error) }, connection: null };
+    return { facts: refused(facts, error), isAccepted: false };
   }
+}
+
+async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<ServerFacts> {
+  const connectionOptions = connectionTo(facts.url, options);
+  let connection: NatsConnection | undefined;
   try {
-    const connection = await openConnection({
-      ...options.connection,
-      servers: [url],
-      inbox: ownInbox(options),
-      name: 'quorate check nats',
-      connectTimeoutMs: options.timeoutMs,
-    });
-    entered.push({ url, connection });
+    connection = await openConnection(connectionOptions);
     const tried = subjectsTriedOf(options.role, options.cluster, options.name);
     const denied = await tryPermissions(connection, tried);
     const roundTripMs = await roundTripOf(connection);
-    return {
-      url,
-      isLoopback: onLoopback,
-      probe,
-      connection: { ok: true, roundTripMs, denied, notTried: tried.notTried },
-    };
+    const limits = await tryLimits(connection, connectionOptions, options.role);
+    return { ...facts, connection: { ok: true, roundTripMs, denied, notTried: tried.notTried, limits } };
   } catch (error) {
-    const { code, message } = toQuorateError(error);
-    return { url, isLoopback: onLoopback, probe, connection: { ok: false, code, reason: message } };
+    return refused(facts, error);
+  } finally {
+    await connection?.close();
   }
+}
+
+function refused(facts: ServerFacts, error: unknown): ServerFacts {
+  const { code, message, remedy } = toQuorateError(error);
+  return { ...facts, connection: { ok: false, code, reason: message, remedy } };
+}
+
+function connectionTo(url: string, options: GatherOptions): ConnectionOptions {
+  return {
+    ...options.connection,
+    servers: [url],
+    inbox: ownInbox(options),
+    name: 'quorate check nats',
+    connectTimeoutMs: options.timeoutMs,
+  };
 }
 
 const ownInbox = ({ cluster, role, name }: GatherOptions): string =>
@@ -202,51 +216,16 @@ interface Given {
 }
 
 function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
-  const ca = fileGiven(tls?.caFile);
-  const cert = fileGiven(tls?.certFile);
+  // A missing file is named before any server is tried.
+  fileGiven(credsFile);
   return {
-    tls: tls === undefined ? undefined : { ca, cert, key: fileGiven(tls.keyFile) },
-    certificates: [
-      ...certificatesIn(ca, '--tls-ca'),
-      ...certificatesIn(cert, '--tls-cert'),
-      ...credentialsIn(fileGiven(credsFile)),
-    ],
+    tls: tls && { ca: fileGiven(tls.caFile), cert: fileGiven(tls.certFile), key: fileGiven(tls.keyFile) },
+    certificates: expiriesOf({ credsFile, tls }),
   };
 }
 
 function fileGiven(file: string | undefined): string | undefined {
   return file === undefined ? undefined : readTextFile(file);
-}
-
-function certificatesIn(text: string | undefined, what: string): readonly Certificate[] {
-  const blocks = text?.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
-  return blocks.flatMap((block) => {
-    try {
-      const { subject, validTo } = new X509Certificate(block);
-      const name = /CN=([^\n]+)/.exec(subject)?.[1] ?? 'without a name';
-      return [{ subject: `${name} (${what})`, expiresAt: Date.parse(validTo) }];
-    } catch {
-      // An unusable certificate shows when connecting.
-      return [];
-    }
-  });
-}
-
-const claimsSchema = z.object({ exp: z.number().positive() });
-
-/** A JWT contains its expiry; most have none. */
-function credentialsIn(text: string | undefined): readonly Certificate[] {
-  const payload = /eyJ[\w-]+\.([\w-]+)\.[\w-]+/.exec(text ?? '')?.[1];
-  const claims = claimsSchema.safeParse(parsedOrNothing(Buffer.from(payload ?? '', 'base64url').toString('utf8')));
-  return claims.success ? [{ subject: 'the credentials of --creds-file', expiresAt: claims.data.exp * 1_000 }] : [];
-}
-
-function parsedOrNothing(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function reasonOf(error: unknown): string {

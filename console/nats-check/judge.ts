@@ -1,6 +1,7 @@
 /** Judges the collected facts for a deployment, and returns findings like all other checks. Pure. */
 import { fail, ok, warn } from '../../messaging/finding.js';
 import {
+  connectionsPerController,
   maxPayloadNeededBytes,
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
@@ -9,6 +10,7 @@ import {
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { formatBytes, listed, plural } from '../state/words/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';
+import { needsOf } from './limits.js';
 import type { ServerProbe } from './server-probe.js';
 
 export const certificateWarnDays = 30;
@@ -24,6 +26,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     countFinding(servers),
     ...routeFindings(facts),
     ...servers.flatMap(payloadFinding),
+    ...servers.flatMap((server) => limitFindings(server, facts)),
     ...servers.flatMap((server) => permissionFinding(server, facts)),
     ...servers.flatMap(roundTripFinding),
     ...servers.flatMap(tlsFinding),
@@ -46,11 +49,7 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
   // A server without a configured name uses its id as its name.
   const server = `nats-server ${version}${name === '' || name === id ? '' : ` (${name})`}`;
   if (connection?.ok === false)
-    return fail(
-      check,
-      `${url}, ${server}, refuses the connection: ${connection.reason}`,
-      'Check the credentials (user, token, NKey seed or creds file) and the TLS settings.',
-    );
+    return fail(check, `${url}, ${server}, refuses the connection: ${connection.reason}`, connection.remedy);
   return ok(check, `${url} accepts the connection: ${server}`);
 }
 
@@ -129,19 +128,45 @@ function gossipFinding(all: readonly { readonly url: string; readonly probe: Ser
       );
 }
 
-function payloadFinding({ url, probe }: ServerFacts): readonly Finding[] {
+function payloadFinding({ url, probe, connection }: ServerFacts): readonly Finding[] {
   if (!probe.ok) return [];
-  const { max_payload: bytes } = probe.value.info;
+  const ofServer = probe.value.info.max_payload;
+  const bytes = Math.min(ofServer, connection?.ok === true ? connection.limits.payloadBytes : ofServer);
+  const whose = bytes < ofServer ? 'the payload limit of the NATS account and user' : 'max_payload of that server';
   const said = `${url} accepts messages of up to ${formatBytes(bytes)}`;
   return [
     bytes < maxPayloadNeededBytes
       ? fail(
           'nats-max-payload',
           `${said}; ${formatBytes(maxPayloadNeededBytes)} are needed`,
-          `Set max_payload of that server to at least ${maxPayloadNeededBytes} bytes (the default is 1 MiB).`,
+          `Set ${whose} to at least ${maxPayloadNeededBytes} bytes (the default is 1 MiB).`,
         )
       : ok('nats-max-payload', said),
   ];
+}
+
+function limitFindings({ url, connection }: ServerFacts, { role }: NatsFacts): readonly Finding[] {
+  if (connection === null || !connection.ok) return [];
+  const check = 'nats-limits';
+  const { subscriptions, connections } = connection.limits;
+  const needs = needsOf(role);
+  const findings: Finding[] = [];
+  if (subscriptions < needs.subscriptions)
+    findings.push(
+      fail(
+        check,
+        `${url} allows ${plural(subscriptions, 'subscription')} per connection; ${needs.who} needs ${needs.subscriptions}`,
+        `Raise the limit of subscriptions of the NATS server, account and user to at least ${needs.subscriptions}.`,
+      ),
+    );
+  const room = `${url} has room for only ${plural(connections, 'more connection')}`;
+  const raise = `Raise the limit of connections of the NATS server and account. Allow ${connectionsPerController + 1} for each controller, and 1 for each router and operator.`;
+  if (connections < needs.connections)
+    findings.push(fail(check, `${room}; ${needs.who} needs ${needs.connections}`, raise));
+  else if (connections < needs.connectionsWished)
+    findings.push(warn(check, `${room}; three controllers and an operator need ${needs.connectionsWished}`, raise));
+  const enough = `${url} allows ${plural(subscriptions, 'subscription')} and ${plural(connections, 'more connection')} (tested)`;
+  return findings.length > 0 ? findings : [ok(check, enough)];
 }
 
 function permissionFinding({ url, connection }: ServerFacts, { role, name }: NatsFacts): readonly Finding[] {

@@ -1,12 +1,13 @@
 /** `quorate check nats`: on real servers that are in order, and on such that are not; and what its facts mean. */
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as z from 'zod';
 import type { NatsFacts, ServerFacts } from '../../console/nats-check/facts.js';
 import { judgeNats } from '../../console/nats-check/judge.js';
 import { findingSchema } from '../../messaging/schemas/operations.js';
+import { createAccount } from '../messaging/accounts.js';
 import { callQuorate } from '../support/cli.js';
 import { startNatsServer } from '../support/nats.js';
 import { runQuorate } from '../support/process.js';
@@ -35,6 +36,8 @@ async function check(t: ExecutionContext, ...args: readonly string[]) {
 const now = Date.parse('2026-11-21T12:00:00Z');
 const days = (count: number): number => now + count * 86_400_000 + 1_000;
 
+const limits = { payloadBytes: 1_048_576, subscriptions: 32, connections: 10 };
+
 function server(
   change: Partial<ServerFacts> = {},
   info: Partial<Extract<ServerFacts['probe'], { ok: true }>['value']['info']> = {},
@@ -55,7 +58,7 @@ function server(
         tls: { certificates: [{ subject: 'nats.example', expiresAt: days(200) }], problem: null },
       },
     },
-    connection: { ok: true, roundTripMs: 1, denied: [], notTried: [] },
+    connection: { ok: true, roundTripMs: 1, denied: [], notTried: [], limits },
     ...change,
   };
 }
@@ -92,19 +95,30 @@ test('each thing that is wrong is named, with a remedy', (t) => {
   t.deepEqual(one({}, { max_payload: 65_536 }), [
     'fail nats-max-payload: nats://10.0.0.1:4222 accepts messages of up to 64.0 KiB; 512.0 KiB are needed',
   ]);
-  t.deepEqual(one({ connection: { ok: true, roundTripMs: 40, denied: [], notTried: [] } }), [
+  t.deepEqual(one({ connection: { ok: true, roundTripMs: 40, denied: [], notTried: [], limits } }), [
     'warn nats-round-trip: a round trip to nats://10.0.0.1:4222 takes 40.0 ms: this slows down every commit',
   ]);
   t.regex(
-    one({ connection: { ok: true, roundTripMs: 400, denied: [], notTried: [] } })[0] ?? '',
+    one({ connection: { ok: true, roundTripMs: 400, denied: [], notTried: [], limits } })[0] ?? '',
     /^fail nats-round-trip/,
   );
-  t.deepEqual(one({ connection: { ok: false, code: 'nats-refused', reason: 'Authorization Violation' } }), [
-    'fail nats-connection: nats://10.0.0.1:4222, nats-server 2.10.4 (a), refuses the connection: Authorization Violation',
-  ]);
-  t.deepEqual(one({ connection: { ok: true, roundTripMs: 1, denied: ['publish a', 'publish b'], notTried: [] } }), [
-    'fail nats-permissions: nats://10.0.0.1:4222 refused what controller n1 needs: publish a, publish b',
-  ]);
+  t.deepEqual(
+    one({
+      connection: {
+        ok: false,
+        code: 'nats-refused',
+        reason: 'Authorization Violation',
+        remedy: 'Check the credentials.',
+      },
+    }),
+    [
+      'fail nats-connection: nats://10.0.0.1:4222, nats-server 2.10.4 (a), refuses the connection: Authorization Violation',
+    ],
+  );
+  t.deepEqual(
+    one({ connection: { ok: true, roundTripMs: 1, denied: ['publish a', 'publish b'], notTried: [], limits } }),
+    ['fail nats-permissions: nats://10.0.0.1:4222 refused what controller n1 needs: publish a, publish b'],
+  );
   t.deepEqual(judged({ servers: [server()], routes: [] }), [
     'warn nats-servers: one server is named; its NATS cluster has 2',
   ]);
@@ -252,6 +266,37 @@ test.serial(
     await nats.process.stop();
   },
 );
+
+test.serial('the limits of an account, a user and a server are found after login', async (t) => {
+  const problemsOf = async (config: string, creds: string | null, ...args: readonly string[]) => {
+    const nats = await startNatsServer({ config });
+    const file = path.join(temporaryDirectory('creds'), 'user.creds');
+    if (creds !== null) writeFileSync(file, creds);
+    const { findings } = await check(t, '--nats', nats.url, ...(creds === null ? [] : ['--creds-file', file]), ...args);
+    await nats.stop();
+    return findings
+      .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers')
+      .map(({ outcome, sentence }) => `${outcome}:${sentence.replace(nats.url, '')}`);
+  };
+  const ofAccount = (given: Parameters<typeof createAccount>[0], ...args: readonly string[]) => {
+    const account = createAccount(given);
+    return problemsOf(account.config, account.creds(), ...args);
+  };
+  const tenSubscriptions = ['fail: allows 10 subscriptions per connection; a controller needs 32'];
+  const twoConnections = ['fail: has room for only 2 more connections; a controller needs 3'];
+  t.deepEqual(await ofAccount({}), []);
+  t.deepEqual(await ofAccount({ subs: 10 }), tenSubscriptions);
+  t.deepEqual(await ofAccount({ subs: 10, conn: 1 }, '--role', 'router'), []);
+  t.deepEqual(await ofAccount({ conn: 2 }, '--role', 'controller'), twoConnections);
+  t.deepEqual(await ofAccount({ conn: 5 }), [
+    'warn: has room for only 5 more connections; three controllers and an operator need 10',
+  ]);
+  t.regex(`${await ofAccount({ payload: 65_536 })}`, /^fail: accepts messages of up to 6\d.* are needed$/);
+  const account = createAccount();
+  t.deepEqual(await problemsOf(account.config, account.creds({ limits: { subs: 10 } })), tenSubscriptions);
+  t.deepEqual(await problemsOf('max_subscriptions: 10', null), tenSubscriptions);
+  t.deepEqual(await problemsOf('max_connections: 2', null), twoConnections);
+});
 
 test('a file that is given and is not there is named before anything is tried', async (t) => {
   const { code, stderr } = await runQuorate([

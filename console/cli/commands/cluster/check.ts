@@ -22,7 +22,7 @@ export const checkNatsCommand = defineCommand({
   path: ['check', 'nats'],
   summary: 'Test whether the NATS servers provide what a deployment needs',
   description:
-    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), max_payload, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which somebody would hear it are named, and not tested. Exit code 1 if something fails.',
+    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), the limits of payload, subscriptions and connections that apply after login, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which somebody would hear it are named, and not tested. Exit code 1 if something fails.',
   settings: {
     role: setting({
       flag: 'role',
