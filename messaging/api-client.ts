@@ -5,8 +5,9 @@
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
 import { type Attempt, Batches } from './api-batches.js';
-import { isErrorCode, isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
+import { isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
+import { mayBeDone } from './may-be-done.js';
 import { asRequestError, NatsEvents } from './nats/connection.js';
 import type { Msg, NatsConnection } from './nats/released-connection.js';
 import { protocolVersion } from './protocol.js';
@@ -64,6 +65,8 @@ export interface RequestOptions {
   readonly requestId?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
+  /** Called with the failure of each attempt that may be repeated. */
+  readonly onRetry?: (failure: QuorateError) => void;
 }
 
 export interface ApiClient {
@@ -219,6 +222,7 @@ export function createApiClient(
           retryAfterOf(error),
         );
         if (!isRetryable(error)) throw error;
+        given.onRetry?.(toQuorateError(error));
         const isTimeout = error instanceof QuorateError && error.code === 'timeout';
         if (isTimeout) timeouts += 1;
         if (cause === undefined || !isTimeout || leftMs >= fairAttemptMinMs) cause = error;
@@ -336,17 +340,6 @@ export function createApiClient(
 
 /** Errors that leave open whether the request was carried out. */
 const unanswered: ReadonlySet<string> = new Set(['timeout', 'leadership-lost', 'nats-unreachable']);
-
-/** The error for a change without an answer: it may have been made, and its request id tells. */
-function mayBeDone(error: unknown, requestId: string): QuorateError {
-  const { code, message, details } = toQuorateError(error);
-  const known = isErrorCode(code) ? code : 'timeout';
-  return new QuorateError(known, `${message}; the request may still have been carried out`, {
-    remedy: `Send it again with the same request id, ${requestId}: it is carried out only once.`,
-    details: { ...details, requestId, mayBeDone: true },
-    cause: error,
-  });
-}
 
 /** Time in milliseconds that an overloaded controller asks clients to wait before the next attempt. */
 function retryAfterOf(error: unknown): number {

@@ -25,10 +25,11 @@ export async function withSession<T>(
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ openConnection }, { createApiClient }, { withRequestIds }] = await Promise.all([
+  const [{ openConnection }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
     import('../../../messaging/nats/connection.js'),
     import('../../../messaging/api-client.js'),
     import('./request-ids.js'),
+    import('./patience.js'),
   ]);
   boundNameLookups(given.timeoutMs);
   const options: ConnectionOptions = {
@@ -53,7 +54,7 @@ export async function withSession<T>(
       origin: originOf(),
       timeoutMs: given.timeoutMs,
     });
-    return await work({ client: withRequestIds(client, given.requestId), connection });
+    return await work({ client: withRequestIds(withPatience(client, given.timeoutMs), given.requestId), connection });
   } finally {
     await connection.close();
   }
@@ -102,6 +103,8 @@ export function connectionOptions(given: ConnectionSettings): Omit<ConnectionOpt
     user: given.user,
     password,
     token,
+    passwordFile: given.password === undefined && given.user !== undefined ? given.passwordFile : undefined,
+    tokenFile: given.token === undefined ? given.tokenFile : undefined,
     nkeySeedFile: given.nkeySeedFile,
     credsFile: given.credsFile,
     tls:

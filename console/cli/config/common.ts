@@ -196,7 +196,7 @@ export const clientSettings = {
     key: 'timeout',
     placeholder: 'TIME',
     group: 'Connection',
-    describe: 'How long to keep trying, such as 500ms, 5s or 2m',
+    describe: 'How long to wait without a sign of progress, such as 500ms, 5s or 2m',
     defaultText: '10s',
     schema: durationMs(1, 3_600_000)
       .optional()

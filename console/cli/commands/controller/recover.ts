@@ -219,7 +219,8 @@ async function untilItLeads(client: ApiClient, node: string, id: string): Promis
     const status = await client.request('status.get', {}, { node }).catch(() => null);
     const leadsAlone = status?.raft?.role === 'leader' && status.raft.configuration.voters.length === 1;
     if (leadsAlone && (await isVerified(client, id))) return;
-    if (performance.now() > deadline) {
+    // A status that is missing was already awaited for the whole of --timeout.
+    if (status === null || performance.now() > deadline) {
       throw new QuorateError('operation-failed', `${node} was recovered, but does not lead yet`, {
         remedy: `See its log, and \`quorate status\`.`,
       });

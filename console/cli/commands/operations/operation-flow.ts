@@ -163,12 +163,14 @@ export async function followOperation(
     while (!isFinished(latest) && !signal.aborted) {
       await sleep(50, undefined, { signal }).catch(() => undefined);
       if (signal.aborted || isFinished(latest) || performance.now() - heardAt < askAgainMs) continue;
-      heardAt = performance.now();
+      const askedAt = performance.now();
+      heardAt = askedAt;
       try {
         hear(await client.request('operation.get', { id: first.id }));
       } catch (error) {
         if (!isRetryable(error)) throw error;
-        out.note(`No answer from the leader; the operation continues without this terminal (${first.id}).`);
+        // The request was repeated for the whole timeout. Go on only if progress was published meanwhile.
+        if (heardAt === askedAt) throw lostSight(toQuorateError(error), first.id);
       }
     }
   } finally {
@@ -180,6 +182,15 @@ export async function followOperation(
     return 130;
   }
   return await finish(context, client, latest, goal);
+}
+
+function lostSight({ code, message }: QuorateError, id: string): QuorateError {
+  return QuorateError.fromWire({
+    code,
+    message: `the outcome of the operation ${id} is not known: ${message}`,
+    remedy: `It continues as soon as the cluster has a leader. Check \`quorate status\`, then \`quorate operations watch ${id}\`.`,
+    details: { operation: id, mayBeDone: true },
+  });
 }
 
 async function finish(

@@ -19,8 +19,8 @@ type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'resto
 
 /** Interval of the questions about the leader's progress with the file. */
 const askAgainMs = 200;
-/** Time without progress after which sending the file is given up. */
-const stallMaxMs = 60_000;
+/** Time limit for a controller to read and hash one of its snapshots. */
+const takeMaxMs = 60_000;
 
 export const restoreCommand = defineCommand({
   path: ['restore'],
@@ -93,8 +93,8 @@ export const restoreCommand = defineCommand({
     const local = node === undefined ? await readLocal(file) : null;
     return runOperation(context, running, (client) =>
       local === null
-        ? takeFrom(context, client, node ?? '', file)
-        : bringToLeader(context, client, local, resolve(file)),
+        ? takeFrom({ ...context, timeoutMs: given.timeoutMs }, client, node ?? '', file)
+        : bringToLeader({ ...context, timeoutMs: given.timeoutMs }, client, local, resolve(file)),
     );
   },
 });
@@ -142,9 +142,11 @@ async function readLocal(file: string): Promise<RestoreParameters> {
   return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: basename(path) };
 }
 
+type StagingContext = Pick<CommandContext, 'out' | 'signal'> & { readonly timeoutMs: number };
+
 /** Sends the file to the leader from the offset that it reports. A new leader may need the rest of the file, or all of it. */
 async function bringToLeader(
-  { out, signal }: CommandContext,
+  { out, signal, timeoutMs }: StagingContext,
   client: ApiClient,
   parameters: RestoreParameters,
   path: string,
@@ -169,12 +171,12 @@ async function bringToLeader(
     }
   };
   await out.during(`Sending ${parameters.name} to the leader`, bring());
-  await untilReady({ out, signal }, client, parameters);
+  await untilReady({ out, signal, timeoutMs }, client, parameters);
   return parameters;
 }
 
 async function takeFrom(
-  context: Pick<CommandContext, 'out' | 'signal'>,
+  context: StagingContext,
   client: ApiClient,
   node: string,
   name: string,
@@ -182,7 +184,7 @@ async function takeFrom(
   const { out } = context;
   const taken = await out.during(
     `${node} reads ${name}`,
-    client.request('restore.take', { name }, { node, timeoutMs: stallMaxMs }),
+    client.request('restore.take', { name }, { node, timeoutMs: takeMaxMs }),
   );
   const parameters: RestoreParameters = { workflow: 'restore', sha256: taken.sha256, sizeBytes: taken.sizeBytes, name };
   await untilReady(context, client, parameters);
@@ -190,7 +192,7 @@ async function takeFrom(
 }
 
 async function untilReady(
-  { out, signal }: Pick<CommandContext, 'out' | 'signal'>,
+  { out, signal, timeoutMs }: StagingContext,
   client: ApiClient,
   { sha256, sizeBytes, name }: RestoreParameters,
 ): Promise<void> {
@@ -202,7 +204,7 @@ async function untilReady(
       if (state === 'ready') return;
       const seen = `${node} ${state} ${receivedBytes}`;
       if (seen !== last || state === 'verifying') [movedAt, last] = [performance.now(), seen];
-      if (performance.now() - movedAt > stallMaxMs)
+      if (performance.now() - movedAt > timeoutMs)
         throw new QuorateError(
           'timeout',
           `the leader does not get ${name}: ${state}, ${receivedBytes} of ${sizeBytes} bytes`,

@@ -1,0 +1,85 @@
+/**
+ * Applies `--timeout` to requests that may take longer than that, such as the checks of a restore or the writes of an import. Such
+ * a request waits only while the cluster shows signs of progress.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { mayBeDone } from '../../../messaging/may-be-done.js';
+import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/schemas/api.js';
+
+/** How often the controller that works on a request is asked for its status within one timeout. */
+const looksPerTimeout = 4;
+/** Lets a request that ends at the timeout by itself report its own, more precise error. */
+const graceMs = 600;
+
+/**
+ * A sign of progress is the answer to any other request. For work that one controller does before it answers, the status of that
+ * controller counts too.
+ */
+export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
+  const lookEveryMs = timeoutMs / looksPerTimeout;
+  let answeredAt = 0;
+
+  /** Resolves when there has been no sign of progress for the timeout. */
+  async function silence(worker: string | undefined, signal: AbortSignal): Promise<void> {
+    let aliveAt = performance.now();
+    for (;;) {
+      const leftMs = Math.max(aliveAt, answeredAt) + timeoutMs + graceMs - performance.now();
+      if (leftMs <= 0) return;
+      await sleep(worker === undefined ? leftMs : Math.min(leftMs, lookEveryMs), undefined, { signal });
+      if (worker === undefined) continue;
+      client.request('status.get', {}, { node: worker, signal }).then(
+        () => {
+          aliveAt = performance.now();
+        },
+        () => undefined,
+      );
+    }
+  }
+
+  return {
+    ...client,
+    async request(verb, params, options = {}) {
+      const mayTakeLong = takesLong(verb) || (options.timeoutMs ?? 0) > timeoutMs;
+      if (!mayTakeLong) {
+        const result = await client.request(verb, params, options);
+        answeredAt = performance.now();
+        return result;
+      }
+      const over = new AbortController();
+      const signal = options.signal === undefined ? over.signal : AbortSignal.any([options.signal, over.signal]);
+      let lastFailure: QuorateError | undefined;
+      const onRetry = (failure: QuorateError): void => {
+        lastFailure = failure;
+      };
+      const givenUp = silence(workerOf(verb, options.node), over.signal).then(() => {
+        const error = noProgress(verb, timeoutMs, lastFailure);
+        throw apiVerbs[verb].changes && options.requestId !== undefined ? mayBeDone(error, options.requestId) : error;
+      });
+      try {
+        const result = await Promise.race([client.request(verb, params, { ...options, signal, onRetry }), givenUp]);
+        answeredAt = performance.now();
+        return result;
+      } finally {
+        over.abort('ended');
+      }
+    },
+  };
+}
+
+/** The controller that works on the request for a long time; undefined if each attempt should be answered at once. */
+function workerOf(verb: ApiVerb, node: string | undefined): string | undefined {
+  if (verb === 'status.get') return undefined;
+  return takesLong(verb) ? (node ?? 'leader') : apiVerbs[verb].to === 'node' ? node : undefined;
+}
+
+/** The error is marked as lasting, so that the caller does not repeat the request and wait again. */
+function noProgress(verb: ApiVerb, timeoutMs: number, lastFailure: QuorateError | undefined): QuorateError {
+  if (lastFailure !== undefined && lastFailure.code !== 'timeout')
+    return QuorateError.fromWire({ ...lastFailure.toWire(), details: { ...lastFailure.details, lasting: true } });
+  return new QuorateError('timeout', `the request ${verb} made no progress for ${timeoutMs / 1_000} s`, {
+    remedy: 'Check the cluster with `quorate status`. If it is only slow, give a longer --timeout.',
+    details: { lasting: true },
+  });
+}

@@ -1,0 +1,58 @@
+/** No command waits much longer than --timeout for a cluster that shows no progress. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import test from 'ava';
+import { withPatience } from '../../console/cli/commands/patience.js';
+import { createApiClient } from '../../messaging/api-client.js';
+import { openConnection } from '../../messaging/nats/connection.js';
+import { subjectsOf } from '../../messaging/subjects.js';
+import { callQuorate } from '../support/cli.js';
+import { startCluster } from '../support/cluster.js';
+import { startNatsServer } from '../support/nats.js';
+import { startQuorate } from '../support/process.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+
+/** Far below the minutes that these commands may take while they make progress. */
+const endsWithinMs = 20_000;
+
+test('commands end when the controller freezes, before or during their work', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name, QUORATE_TIMEOUT: '2s' };
+  const file = path.join(temporaryDirectory('import'), 'services.csv');
+  writeFileSync(file, ['kind,name', ...Array.from({ length: 30_000 }, (_, at) => `service,s${at}`)].join('\n'));
+  const importing = await startQuorate(['import', file, '--yes'], { env });
+  while ((await callQuorate(['model', 'get', 'service', 's0'], { env })).code !== 0 && importing.isRunning())
+    await sleep(20);
+  cluster.pause('n1');
+  const lines = ['members promote n1 --dry-run', 'snapshot create --node n1', 'model undo abcd --yes', 'export'];
+  const ended = await Promise.all(lines.map((line) => callQuorate(line.split(' '), { env, timeoutMs: endsWithinMs })));
+  for (const [at, { code, stderr }] of ended.entries()) t.is(code, 1, `${lines[at]}: ${stderr}`);
+  t.is((await importing.waitForExit(endsWithinMs)).code, 1);
+  t.regex(importing.stderr(), /the import stopped after \d+ of 30000/);
+  cluster.resume('n1');
+});
+
+test('long work is awaited beyond the timeout while its controller answers', async (t) => {
+  const connection = await openConnection({ name: 'test', servers: [(await startNatsServer()).url] });
+  t.teardown(() => connection.close());
+  const subjects = subjectsOf('c');
+  const answer = (result: unknown): string => JSON.stringify({ v: 1, ok: true, node: 'n1', result });
+  let finish = (): void => undefined;
+  let looks = 0;
+  connection.subscribe(subjects.api('leader', 'ann', 'operation.plan'), {
+    callback: (_error, message) => {
+      finish = () => message.respond(answer({ mayRun: true }));
+    },
+  });
+  connection.subscribe(subjects.api('leader', 'ann', 'status.get'), {
+    callback: (_error, message) => {
+      message.respond(answer({}));
+      looks += 1;
+      // Four looks take one timeout.
+      if (looks === 12) finish();
+    },
+  });
+  const client = withPatience(createApiClient({ connection, cluster: 'c', from: 'ann', timeoutMs: 1_000 }), 1_000);
+  t.like(await client.request('operation.plan', { workflow: 'promote', node: 'n2' }), { mayRun: true });
+});
