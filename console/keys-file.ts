@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { QuorateError } from '../messaging/errors.js';
 import { didYouMean } from './cli/output/suggest.js';
 import { type Binding, bindings, contexts, type Keymap, keymapOf } from './keys.js';
-import { graphemes } from './state/words/text.js';
+import { graphemes } from './presentation/text.js';
 
 /** `list: { down: [n, down] }`: by context and action, the keys that replace those of the table. */
 const fileSchema = z

@@ -9,7 +9,7 @@ import { isRetryable, QuorateError, toQuorateError, validate } from './errors.js
 import { newRequestId } from './identifiers.js';
 import { mayBeDone } from './may-be-done.js';
 import { asRequestError, NatsEvents } from './nats/connection.js';
-import type { Msg, NatsConnection } from './nats/released-connection.js';
+import type { Msg, NatsConnection } from './nats/legacy-v2-connection.js';
 import { protocolVersion } from './protocol.js';
 import {
   type ApiParams,

@@ -18,7 +18,7 @@ export {
   type NatsConnection as Connection,
   openConnection,
 } from './nats/connection.js';
-export * from './nats/released-connection.js';
+export * from './nats/legacy-v2-connection.js';
 export * from './position.js';
 export * from './protocol.js';
 export * from './raft-codec.js';

@@ -8,7 +8,7 @@ import {
   natsServerVersionMin,
 } from '../../messaging/nats/needs.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
-import { formatBytes, listed, plural } from '../state/words/format.js';
+import { formatBytes, listed, plural } from '../presentation/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';
 import { needsOf } from './limits.js';
 import type { ServerProbe } from './server-probe.js';

@@ -130,8 +130,8 @@ function firstHeard(shell: Shell, waitMs: number): Promise<void> {
 /** Writes the model like `quorate export`. Loaded on demand, because the first screen does not need it. */
 async function exportModel({ client, cluster, version = '' }: ConsoleOptions, fileName: string): Promise<string> {
   const [{ readModel }, { makeExport, writeExport }] = await Promise.all([
-    import('../exchange/read-model.js'),
-    import('../exchange/export-file.js'),
+    import('../import-export/read-model.js'),
+    import('../import-export/export-file.js'),
   ]);
   const { entities, position, status } = await readModel({ client, kinds: [] });
   const head = { cluster, clusterId: status.clusterId, position, exportedAt: new Date().toISOString() };

@@ -1,12 +1,12 @@
 /** The dialog for changing one entity: the differences field by field, and the leader's answer. */
 import { Box } from 'ink';
+import { entityYaml, type FieldChange, fieldChanges } from '../presentation/entity-document.js';
+import { formatAge, plural } from '../presentation/format.js';
+import { textLines } from '../presentation/yaml.js';
 import { confirmationOf } from '../state/actions/change.js';
 import { barredBy } from '../state/actions/offers.js';
 import { bodyRows } from '../state/layout.js';
 import type { ChangeOverlay, State } from '../state/state.js';
-import { entityYaml, type FieldChange, fieldChanges } from '../state/words/entity-document.js';
-import { formatAge, plural } from '../state/words/format.js';
-import { textLines } from '../state/words/yaml.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans } from './components/confirmation.js';
 import { headingSpans } from './components/heading.js';

@@ -2,11 +2,11 @@
 
 import { inSeconds, writesDuring } from '../../messaging/history/incidents.js';
 import { eventKeyOf } from '../../messaging/history/kinds.js';
+import { formatClock, formatTime } from '../presentation/format.js';
+import { wrap } from '../presentation/text.js';
+import { yamlLines } from '../presentation/yaml.js';
 import { historyRows } from '../state/data/history.js';
 import type { EventRow, HistoryRow, IncidentRow, State } from '../state/state.js';
-import { formatClock, formatTime } from '../state/words/format.js';
-import { wrap } from '../state/words/text.js';
-import { yamlLines } from '../state/words/yaml.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';

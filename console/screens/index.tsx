@@ -4,10 +4,10 @@
  */
 import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';
+import { cut, wrap } from '../presentation/text.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
 import { placeOf, type State } from '../state/state.js';
-import { cut, wrap } from '../state/words/text.js';
 import { glyphs, themeFor } from '../theme.js';
 import { Change } from './change.js';
 import { PastChangeScreen, Undo } from './changes.js';

@@ -1,6 +1,7 @@
 /** Converts keys from Ink to the names in the key table. */
+
+import { graphemes } from '../presentation/text.js';
 import type { KeyPress, MousePress } from '../state/messages.js';
-import { graphemes } from '../state/words/text.js';
 
 /** The fields of Ink's key events that are used here. */
 export interface InkKey {

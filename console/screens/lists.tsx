@@ -2,12 +2,12 @@
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf } from '../../messaging/health/members.js';
 import { formatPosition } from '../../messaging/position.js';
+import { formatAge, formatCount, formatDuration, formatTime, listed, plural } from '../presentation/format.js';
 import { knownIncidents } from '../state/data/history.js';
 import { kindsOf } from '../state/data/model-data.js';
 import { isDetailed, listRows } from '../state/layout.js';
 import { entitiesMax } from '../state/limits.js';
 import type { ListName, State } from '../state/state.js';
-import { formatAge, formatCount, formatDuration, formatTime, listed, plural } from '../state/words/format.js';
 import { glyphs } from '../theme.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';

@@ -5,9 +5,6 @@ import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../..
 import { gateText } from '../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../messaging/schemas/status.js';
-import { newest, slots } from '../state/data/series.js';
-import { memberRole, memberState } from '../state/lists/columns.js';
-import type { State } from '../state/state.js';
 import {
   countsInWords,
   formatAge,
@@ -18,8 +15,11 @@ import {
   formatRate,
   formatTime,
   inOrder,
-} from '../state/words/format.js';
-import { fitted } from '../state/words/text.js';
+} from '../presentation/format.js';
+import { fitted } from '../presentation/text.js';
+import { newest, slots } from '../state/data/series.js';
+import { memberRole, memberState } from '../state/lists/columns.js';
+import type { State } from '../state/state.js';
 import { glyphs, type Tone } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';

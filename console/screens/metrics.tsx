@@ -3,11 +3,11 @@
  */
 
 import { lastLeaderOf } from '../../messaging/health/members.js';
+import { formatCount, formatLatency, formatRate } from '../presentation/format.js';
 import { inColumns, type MetricKey, metricKeys, metrics, windowsMinutes } from '../state/data/metrics.js';
 import { newest, type Series } from '../state/data/series.js';
 import { bodyRows } from '../state/layout.js';
 import type { NodeRecord, State } from '../state/state.js';
-import { formatCount, formatLatency, formatRate } from '../state/words/format.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import { justify, type Spans, widthOf } from './components/line.js';

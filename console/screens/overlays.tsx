@@ -1,15 +1,15 @@
 /** Overlays on a screen: help, palette and menus. */
 import { Box } from 'ink';
 import { contextTitles, type KeyContext, type Keymap, keyLabel } from '../keys.js';
+import { cells, fitted, wrap } from '../presentation/text.js';
 import { type Command, findCommand } from '../state/actions/commands.js';
-import { mendsMax } from '../state/actions/mends.js';
+import { mendsMax } from '../state/actions/quick-fixes.js';
 import { contextsOf } from '../state/input/keys.js';
 import { screenTitles } from '../state/input/navigation.js';
 import { paletteCommands } from '../state/input/overlay-input.js';
 import { bodyRows } from '../state/layout.js';
 import { topOf } from '../state/lists/rows.js';
 import { type Overlay, placeOf, type State, withView } from '../state/state.js';
-import { cells, fitted, wrap } from '../state/words/text.js';
 import { glyphs } from '../theme.js';
 import { inputSpans } from './components/frame.js';
 import { headingSpans } from './components/heading.js';

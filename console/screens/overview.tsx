@@ -2,13 +2,13 @@
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messaging/health/members.js';
 import { keyFor } from '../keys.js';
-import { type Mend, mendsOf } from '../state/actions/mends.js';
+import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
+import { type Mend, mendsOf } from '../state/actions/quick-fixes.js';
 import { lastIncidentOf } from '../state/data/history.js';
 import { newest, slots } from '../state/data/series.js';
 import { type OverviewLayout, overviewLayoutOf, reasonTexts } from '../state/layout.js';
 import { staleAfterMs } from '../state/limits.js';
 import type { State } from '../state/state.js';
-import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../state/words/format.js';
 import { glyphs } from '../theme.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { justify, Line, type Span, type Spans } from './components/line.js';

@@ -1,10 +1,10 @@
 /** Details of the selected row, shown below a list if there is room. */
 import { Box } from 'ink';
 import { keyFor } from '../keys.js';
+import { formatCount } from '../presentation/format.js';
 import { type DetailedList, detailsRows } from '../state/layout.js';
 import { selectedRow } from '../state/lists/rows.js';
 import type { State } from '../state/state.js';
-import { formatCount } from '../state/words/format.js';
 import { pastChangeLines } from './changes.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';

@@ -1,12 +1,12 @@
 /** Screens that consist of text. Functions of the state produce the lines, which scroll together. */
 import { Box } from 'ink';
 import { keysIn } from '../keys.js';
+import { formatCount } from '../presentation/format.js';
+import { fitted, wrap } from '../presentation/text.js';
 import { countersInWords } from '../state/data/counters.js';
 import { contextsOf } from '../state/input/keys.js';
 import { bodyRows } from '../state/layout.js';
 import type { State } from '../state/state.js';
-import { formatCount } from '../state/words/format.js';
-import { fitted, wrap } from '../state/words/text.js';
 import type { Tone } from '../theme.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';

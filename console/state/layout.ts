@@ -2,11 +2,11 @@
 
 import { keepersOf, membersOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
-import { reasonsOf } from './actions/mends.js';
+import { wrap } from '../presentation/text.js';
+import { reasonsOf } from './actions/quick-fixes.js';
 import { columnsMin, rowsMin } from './limits.js';
 import { shownRows } from './lists/rows.js';
 import type { ListName, State } from './state.js';
-import { wrap } from './words/text.js';
 
 export interface Size {
   readonly columns: number;

@@ -17,6 +17,7 @@ import type {
   WorkflowParameters,
 } from '../../messaging/index.js';
 import { defaultKeymap, type Keymap } from '../keys.js';
+import type { EntityDocument } from '../presentation/entity-document.js';
 import type { ColorDepth, Level, ThemeName } from '../theme.js';
 import type { UndoOverlay } from './actions/undo.js';
 import type { ContextRow, Origin } from './data/contexts.js';
@@ -24,7 +25,6 @@ import type { Measured } from './data/metrics.js';
 import type { Series } from './data/series.js';
 import type { TextInput } from './input/text-input.js';
 import { type ChangeList, type ChangesOf, unreadChanges } from './lists/change-list.js';
-import type { EntityDocument } from './words/entity-document.js';
 
 /** The last status of a controller, and when this console received it. Ages use only the console's clock. */
 export interface NodeRecord extends HeardStatus {

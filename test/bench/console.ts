@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatCount } from '../../console/state/words/format.js';
+import { formatCount } from '../../console/presentation/format.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { isAlive } from '../support/children.js';
 import { startNatsServer } from '../support/nats.js';

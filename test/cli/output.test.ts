@@ -3,8 +3,8 @@ import test from 'ava';
 import { parseSets, parseTags } from '../../console/cli/commands/model/model-input.js';
 import { editDistance, nearest } from '../../console/cli/output/suggest.js';
 import { type Column, renderTable } from '../../console/cli/output/table.js';
-import { parseDocuments } from '../../console/state/words/entity-document.js';
-import { cells } from '../../console/state/words/text.js';
+import { parseDocuments } from '../../console/presentation/entity-document.js';
+import { cells } from '../../console/presentation/text.js';
 
 interface Row {
   readonly name: string;

@@ -2,7 +2,7 @@
 import test from 'ava';
 import * as z from 'zod';
 import { parseSets } from '../../console/cli/commands/model/model-input.js';
-import { parseDocuments } from '../../console/state/words/entity-document.js';
+import { parseDocuments } from '../../console/presentation/entity-document.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { specFields } from '../../messaging/schemas/model.js';
 import { kinds } from '../../node/model/kinds/index.js';

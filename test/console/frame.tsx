@@ -1,9 +1,9 @@
 /** A state as the terminal would show it, without colours. */
 import { stripVTControlCharacters } from 'node:util';
 import { renderToString } from 'ink';
+import { cells } from '../../console/presentation/text.js';
 import { Screens } from '../../console/screens/index.js';
 import type { State } from '../../console/state/state.js';
-import { cells } from '../../console/state/words/text.js';
 
 export function frameOf(state: State): string {
   return stripVTControlCharacters(renderToString(<Screens state={state} />, { columns: state.size.columns }));

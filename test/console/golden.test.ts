@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { byText } from '../../console/state/words/format.js';
+import { byText } from '../../console/presentation/format.js';
 import { degradedState } from './fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 import { goldenDirectory, goldens, kept } from './golden.js';

@@ -1,15 +1,15 @@
 /** Keys that mend, mark, save; charts over minutes; keys from the operator's own file. */
 import test from 'ava';
 import { remapped } from '../../console/keys-file.js';
-import { mendsOf } from '../../console/state/actions/mends.js';
+import { operationTitle } from '../../console/presentation/workflow-names.js';
 import { offersOf } from '../../console/state/actions/offers.js';
+import { mendsOf } from '../../console/state/actions/quick-fixes.js';
 import { dialogOf } from '../../console/state/actions/workflow.js';
 import { inColumns } from '../../console/state/data/metrics.js';
 import { marksMax, operationFailedMs } from '../../console/state/limits.js';
 import { selectedRow } from '../../console/state/lists/rows.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import { placeOf } from '../../console/state/state.js';
-import { operationTitle } from '../../console/state/words/workflow-names.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { Operation } from '../../messaging/index.js';
 import { workflowParametersSchema } from '../../messaging/schemas/operations.js';

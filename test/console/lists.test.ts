@@ -1,10 +1,10 @@
 /** Lists fill the room that they have: an operator who sees three rows of a thousand thinks that there are three. */
 import test from 'ava';
 import { bindings, keymapOf } from '../../console/keys.js';
+import { byText } from '../../console/presentation/format.js';
 import { headingSpans } from '../../console/screens/components/heading.js';
 import { cursorOf, selectedRow } from '../../console/state/lists/rows.js';
 import { placeOf, type State } from '../../console/state/state.js';
-import { byText } from '../../console/state/words/format.js';
 import { QuorateError } from '../../messaging/errors.js';
 import {
   answerOf,

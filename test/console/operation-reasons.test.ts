@@ -1,6 +1,6 @@
 /** Health names running and failed operations, and gives no advice that would disturb them. */
 import test from 'ava';
-import { withOperation } from '../../console/state/words/operation-reasons.js';
+import { withOperation } from '../../console/presentation/operation-reasons.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { type OperationView, operationViewSchema } from '../../messaging/schemas/operations.js';
 

@@ -3,9 +3,9 @@ import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import test from 'ava';
 import { render } from 'ink';
+import { wrap } from '../../console/presentation/text.js';
 import { Screens } from '../../console/screens/index.js';
 import type { State } from '../../console/state/state.js';
-import { wrap } from '../../console/state/words/text.js';
 import { degradedState, healthyState, keys, size, stateAfter, statusOf, tick } from './fixtures.js';
 import { scenes } from './scenes.js';
 

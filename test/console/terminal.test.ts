@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { cells, clean } from '../../console/state/words/text.js';
+import { cells, clean } from '../../console/presentation/text.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { findTool, startTerminal } from '../support/tmux.js';
 import { eventually } from '../support/wait.js';

@@ -1,5 +1,5 @@
 /** A terminal's screen, as `tmux capture-pane -e` prints it, taken apart into runs of one look. */
-import { cells as widthOf } from '../../console/state/words/text.js';
+import { cells as widthOf } from '../../console/presentation/text.js';
 
 export interface Look {
   /** `#rrggbb`; undefined: the terminal's own. */

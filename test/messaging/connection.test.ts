@@ -5,7 +5,7 @@ import test from 'ava';
 import { nkeys } from 'nats';
 import { QuorateError } from '../../messaging/errors.js';
 import { type ConnectionOptions, openConnection } from '../../messaging/nats/connection.js';
-import { connectNats } from '../../messaging/nats/released-connection.js';
+import { connectNats } from '../../messaging/nats/legacy-v2-connection.js';
 import { checkoutRoot } from '../support/checkout.js';
 import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';

@@ -5,7 +5,7 @@
 import { styleText } from 'node:util';
 import { stringify } from 'yaml';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { clean, wrap } from '../../state/words/text.js';
+import { clean, wrap } from '../../presentation/text.js';
 
 export interface Stream {
   write(text: string): unknown;

@@ -1,7 +1,7 @@
 /**
  * Shows the progress and speed of long work on stderr. A terminal gets one updated line, other outputs an occasional new line.
  */
-import { formatCount } from '../../state/words/format.js';
+import { formatCount } from '../../presentation/format.js';
 import type { Output } from './output.js';
 
 const firstAfterMs = 500;

@@ -1,6 +1,6 @@
 /** Prints tables. Columns are as wide as their contents, and cut only if the terminal is too narrow. */
 
-import { cells, clean, cut, fitted } from '../../state/words/text.js';
+import { cells, clean, cut, fitted } from '../../presentation/text.js';
 import type { Output } from './output.js';
 
 export interface Column<Row> {

@@ -1,8 +1,9 @@
 /** The line that asks for a name before a change. */
+
+import { cells, cutMiddle } from '../../presentation/text.js';
 import { clusterText } from '../../state/data/contexts.js';
 import type { TextInput } from '../../state/input/text-input.js';
 import type { State } from '../../state/state.js';
-import { cells, cutMiddle } from '../../state/words/text.js';
 import { inputSpans } from './frame.js';
 import type { Spans } from './line.js';
 

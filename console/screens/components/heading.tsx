@@ -1,5 +1,5 @@
 /** The heading of a section: its title, information about the whole, and a rule up to the edge. */
-import { cells, cutMiddle } from '../../state/words/text.js';
+import { cells, cutMiddle } from '../../presentation/text.js';
 import { Line, type Spans, widthOf } from './line.js';
 
 interface HeadingProps {

@@ -1,7 +1,7 @@
 /** One row of the screen, made of pieces of text with tones. It is drawn as one text node, and only when it has changed. */
 import { Text, useIsScreenReaderEnabled } from 'ink';
 import { createContext, memo, useContext, useRef } from 'react';
-import { cells, clean, cut } from '../../state/words/text.js';
+import { cells, clean, cut } from '../../presentation/text.js';
 import type { Theme, Tone } from '../../theme.js';
 import { paint } from './paint.js';
 import { useTheme } from './theme-context.js';

@@ -1,11 +1,11 @@
 /** Draws a list as a table. Only the visible rows are drawn, whatever the length of the list. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { type Digit, keyFor } from '../../keys.js';
+import { formatCount } from '../../presentation/format.js';
+import { cells, cut, cutMiddle, fitted, wrap } from '../../presentation/text.js';
 import type { Column } from '../../state/lists/columns.js';
 import { cursorOf, shownRows, tableOf, topOf } from '../../state/lists/rows.js';
 import type { ListName, State } from '../../state/state.js';
-import { formatCount } from '../../state/words/format.js';
-import { cells, cut, cutMiddle, fitted, wrap } from '../../state/words/text.js';
 import { Line, type Span, type Spans, spokenText } from './line.js';
 
 export interface Placed<Row> {

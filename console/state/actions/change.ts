@@ -6,6 +6,8 @@
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { entityYaml, fieldChanges, parseDocuments, patchOf } from '../../presentation/entity-document.js';
+import { clean } from '../../presentation/text.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';
 import { flash, flashed } from '../input/navigation.js';
@@ -13,8 +15,6 @@ import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, pollTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Request, Step } from '../messages.js';
 import { type ChangeOverlay, placeOf, type State, withView } from '../state.js';
-import { entityYaml, fieldChanges, parseDocuments, patchOf } from '../words/entity-document.js';
-import { clean } from '../words/text.js';
 import { barredBy } from './offers.js';
 
 export function changeOf(state: State): ChangeOverlay | null {

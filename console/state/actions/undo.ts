@@ -6,6 +6,7 @@ import type { WireError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange, UndoPlan } from '../../../messaging/schemas/changes.js';
 import type { Action } from '../../keys.js';
+import { countsText } from '../../presentation/past-changes.js';
 import { clusterText } from '../data/contexts.js';
 import { edited, scrolled, stride } from '../input/moves.js';
 import { flash, flashed } from '../input/navigation.js';
@@ -15,7 +16,6 @@ import { undoTimeoutMs } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Answer, Step } from '../messages.js';
 import { placeOf, type State, withView } from '../state.js';
-import { countsText } from '../words/past-changes.js';
 import { isUncertain } from './change.js';
 import { barredBy } from './offers.js';
 

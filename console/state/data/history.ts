@@ -5,11 +5,11 @@
 import { type Incident, incidentsOf, inSeconds } from '../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../messaging/history/read.js';
+import { formatAge } from '../../presentation/format.js';
 import { historyPollMs, historyRetryMs, historyRowsMax, pollTimeoutMs } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
 import type { Answer, Effect, Step } from '../messages.js';
 import type { EventRow, HistoryData, HistoryRow, IncidentRow, State } from '../state.js';
-import { formatAge } from '../words/format.js';
 
 /**
  * Changes of the model and routers that come and go may be many. They are read and bounded apart, so that they do not displace

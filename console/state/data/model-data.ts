@@ -4,10 +4,10 @@
  */
 import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../messaging/schemas/model.js';
+import { byText, formatCount } from '../../presentation/format.js';
 import { entitiesMax, entitiesPageLimit, modelPollMs, pollTimeoutMs, retryMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import type { ModelData, State } from '../state.js';
-import { byText, formatCount } from '../words/format.js';
 
 const wellKnownKinds = ['router', 'service', 'identity', 'policy'];
 

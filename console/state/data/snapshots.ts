@@ -5,6 +5,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { membersOf } from '../../../messaging/health/members.js';
 import type { SnapshotView } from '../../../messaging/schemas/api.js';
+import { formatBytes } from '../../presentation/format.js';
 import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
@@ -18,7 +19,6 @@ import {
   type State,
   withView,
 } from '../state.js';
-import { formatBytes } from '../words/format.js';
 
 export interface SnapshotRow extends SnapshotView {
   /** The controller that holds the file. */

@@ -2,6 +2,7 @@
 
 import { heard } from '../../../messaging/health/members.js';
 import type { NodeStatus, OperationView, QuorateEvent, RouterView } from '../../../messaging/index.js';
+import { byText } from '../../presentation/format.js';
 import {
   eventsMax,
   nodesMax,
@@ -17,7 +18,6 @@ import {
 import { eventRowOf } from '../lists/event-row.js';
 import type { Answer, Step } from '../messages.js';
 import type { EventData, EventRow, NodeRecord, RouterData, State } from '../state.js';
-import { byText } from '../words/format.js';
 import { withRows } from './history.js';
 import { measured } from './metrics.js';
 import { applyChanges, oneEach } from './model-data.js';

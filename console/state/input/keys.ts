@@ -1,5 +1,6 @@
 /** Handles keys. The key table maps a key to an action; this file carries the action out on the current screen. */
 import type { Action, KeyContext } from '../../keys.js';
+import { byText } from '../../presentation/format.js';
 import {
   editHere,
   openActions,
@@ -19,7 +20,6 @@ import { saveRows, toggleMark } from '../lists/marks.js';
 import { cursorOf, nextSort, shownRows, withCursor } from '../lists/rows.js';
 import type { KeyPress, Step } from '../messages.js';
 import { type ListName, type Overlay, placeOf, type State, type View, withView } from '../state.js';
-import { byText } from '../words/format.js';
 import { edited, scrolled, stride } from './moves.js';
 import { back, backToLast, flash, flashed, goTo, listOf, numbered } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';

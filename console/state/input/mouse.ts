@@ -1,12 +1,12 @@
 /** Handles the mouse: a click moves the cursor to a row, a second click opens it, the wheel scrolls. */
 import type { Action } from '../../keys.js';
-import { reasonsOf } from '../actions/mends.js';
+import { cells } from '../../presentation/text.js';
+import { reasonsOf } from '../actions/quick-fixes.js';
 import { chooseKind, kindsOf, kindTabText } from '../data/model-data.js';
 import { listRows, overviewLayoutOf } from '../layout.js';
 import { cursorOf, shownRows, topOf, withCursor } from '../lists/rows.js';
 import type { MousePress, Step } from '../messages.js';
 import { type ListName, placeOf, type State, withView } from '../state.js';
-import { cells } from '../words/text.js';
 import { contextsOf, pressKey } from './keys.js';
 import { listOf } from './navigation.js';
 

@@ -1,7 +1,7 @@
 /** A line of text that is being typed. Pure; it works on graphemes and has a limited length. */
 
+import { graphemes, harmless } from '../../presentation/text.js';
 import { inputLengthMax } from '../limits.js';
-import { graphemes, harmless } from '../words/text.js';
 
 export interface TextInput {
   readonly text: string;

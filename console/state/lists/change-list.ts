@@ -3,11 +3,11 @@ import type { WireError } from '../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { formatAge, formatTime } from '../../presentation/format.js';
+import { changeText } from '../../presentation/past-changes.js';
 import { changesPollMs, changesShownMax, pollTimeoutMs, retryMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import type { State } from '../state.js';
-import { formatAge, formatTime } from '../words/format.js';
-import { changeText } from '../words/past-changes.js';
 import { type Column, newestChange, none } from './columns.js';
 
 /** The entity whose changes are listed; null: all changes. */

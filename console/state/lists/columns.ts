@@ -6,10 +6,10 @@
 import { type ClusterFacts, isFresh, lagOf, leaderOf, type MemberRow } from '../../../messaging/health/members.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import { formatAge, formatCount, formatDuration } from '../../presentation/format.js';
 import { glyphs, type Tone } from '../../theme.js';
 import { lagEntriesMax, staleAfterMs } from '../limits.js';
 import type { State } from '../state.js';
-import { formatAge, formatCount, formatDuration } from '../words/format.js';
 
 export interface Cell {
   readonly text: string;

@@ -2,11 +2,11 @@
 
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { leaderOf } from '../../../messaging/health/members.js';
-import { reasonsOf } from '../actions/mends.js';
+import { plural } from '../../presentation/format.js';
+import { reasonsOf } from '../actions/quick-fixes.js';
 import { snapshotRows } from '../data/snapshots.js';
 import { listOf } from '../input/navigation.js';
 import { type HistoryRow, placeOf, type State } from '../state.js';
-import { plural } from '../words/format.js';
 import { markedValues } from './marks.js';
 import { selectedRow } from './rows.js';
 

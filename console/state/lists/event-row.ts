@@ -2,10 +2,10 @@
 import { eventKeyOf } from '../../../messaging/history/kinds.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
+import { formatCount } from '../../presentation/format.js';
+import { clean } from '../../presentation/text.js';
 import { type Level, levelWords } from '../../theme.js';
 import type { EventRow } from '../state.js';
-import { formatCount } from '../words/format.js';
-import { clean } from '../words/text.js';
 
 /** `now` replaces a time that cannot be read. */
 export function eventRowOf(event: QuorateEvent, now: number): EventRow {

@@ -3,12 +3,12 @@
  * and `w` the whole list.
  */
 
+import { clockStamp, plural } from '../../presentation/format.js';
 import { flashed } from '../input/navigation.js';
 import { marksMax, savedRowsMax } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { ListName, State } from '../state.js';
 import { withView } from '../state.js';
-import { clockStamp, plural } from '../words/format.js';
 import { cursorOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
 export function toggleMark(state: State, list: ListName, height: number): Step<State> {

@@ -4,11 +4,11 @@ import { isFresh, type MemberRow } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { OperationView } from '../../../messaging/schemas/operations.js';
+import { formatAge, formatBytes, formatClock, formatDuration, formatTime } from '../../presentation/format.js';
+import { operationTitle, shortId } from '../../presentation/workflow-names.js';
 import { glyphs, levelWords } from '../../theme.js';
 import type { SnapshotRow } from '../data/snapshots.js';
 import { type EventRow, type HistoryRow, knownUntil, type State } from '../state.js';
-import { formatAge, formatBytes, formatClock, formatDuration, formatTime } from '../words/format.js';
-import { operationTitle, shortId } from '../words/workflow-names.js';
 import { type Cell, type Column, none, numberCell } from './columns.js';
 
 export const entityColumns: readonly Column<Entity>[] = [

@@ -1,7 +1,7 @@
 /** The rows of a list after filtering and sorting, the cursor, and the visible part. */
 
+import { byText } from '../../presentation/format.js';
 import type { ListName, ListView, State } from '../state.js';
-import { byText } from '../words/format.js';
 import { matcher } from './search.js';
 import { type RowOf, type Table, tables } from './tables.js';
 

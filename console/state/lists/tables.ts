@@ -6,12 +6,12 @@
 import { keepersOf, type MemberRow, membersOf } from '../../../messaging/health/members.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
+import { changeText } from '../../presentation/past-changes.js';
+import { operationTitle } from '../../presentation/workflow-names.js';
 import { type ContextRow, contextColumns } from '../data/contexts.js';
 import { historyRows } from '../data/history.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { EventRow, HistoryRow, ListName, State } from '../state.js';
-import { changeText } from '../words/past-changes.js';
-import { operationTitle } from '../words/workflow-names.js';
 import { changeColumns } from './change-list.js';
 import {
   type Column,

@@ -1,6 +1,6 @@
 /** `quorate check nats`: tests whether the NATS servers meet the needs of a deployment. */
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { plural } from '../../../state/words/format.js';
+import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, setting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
 import { defineCommand, defineGroup } from '../command.js';

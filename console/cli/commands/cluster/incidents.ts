@@ -1,7 +1,7 @@
 /** `quorate incidents`: what went wrong, when it ended, and why, from the events that the controllers keep. */
 import { type Incident, inSeconds } from '../../../../messaging/history/incidents.js';
 import { readIncidents } from '../../../../messaging/history/read.js';
-import { formatDuration, formatTime } from '../../../state/words/format.js';
+import { formatDuration, formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { pastTime } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -1,7 +1,7 @@
 /** The table of controllers that `status` and `members` show. */
 
 import { lagOf, type MemberRow } from '../../../../messaging/health/members.js';
-import { formatDuration } from '../../../state/words/format.js';
+import { formatDuration } from '../../../presentation/format.js';
 import { setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import type { Output, Style } from '../../output/output.js';

@@ -5,7 +5,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
-import { countsInWords, formatBytes } from '../../../state/words/format.js';
+import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { clientSettings, requestIdSetting, setting } from '../../config/common.js';
 import { anyText, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -15,7 +15,7 @@ import { supportedVersions } from '../../../../messaging/protocol.js';
 import type { QuorateEvent } from '../../../../messaging/schemas/events.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { softwareVersion } from '../../../../messaging/version.js';
-import { clockStamp, formatBytes, plural } from '../../../state/words/format.js';
+import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { durationMs, path, repeated } from '../../config/setting.js';
 import { type ArchivedFile, tarOf } from '../../output/tar.js';

@@ -2,7 +2,7 @@
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { compareModels, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { listed } from '../../../state/words/format.js';
+import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { durationMs } from '../../config/setting.js';
 import { defineCommand } from '../command.js';

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { fail, ok } from '../../../../messaging/finding.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { plural } from '../../../state/words/format.js';
+import { plural } from '../../../presentation/format.js';
 import { connectionSettings, controllerIdFlag, dataDirectorySetting, setting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
 import { defineCommand } from '../command.js';

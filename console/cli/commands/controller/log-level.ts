@@ -1,6 +1,6 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { formatTime } from '../../../state/words/format.js';
+import { formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { choice, durationMs, formatDuration, text } from '../../config/setting.js';
 import { argument, defineCommand, inTarget, usageError } from '../command.js';

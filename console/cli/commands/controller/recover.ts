@@ -7,7 +7,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
-import { listed } from '../../../state/words/format.js';
+import { listed } from '../../../presentation/format.js';
 import { clientSettings, dataDirectorySetting, requestIdSetting, setting } from '../../config/common.js';
 import { anyText, list, onOff, text } from '../../config/setting.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';

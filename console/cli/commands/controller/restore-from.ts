@@ -7,7 +7,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { countsInWords, formatBytes, listed } from '../../../state/words/format.js';
+import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
 import {
   connectionSettings,
   controllerIdFlag,

@@ -1,6 +1,6 @@
 /** The demo without the console: prints a status line each second, and the events in between. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatClock } from '../../../state/words/format.js';
+import { formatClock } from '../../../presentation/format.js';
 import { glyphs } from '../../../theme.js';
 import type { Output } from '../../output/output.js';
 import { followCluster } from '../cluster/cluster-view.js';

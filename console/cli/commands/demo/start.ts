@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { program } from '../../../place.js';
-import { plural } from '../../../state/words/format.js';
+import { plural } from '../../../presentation/format.js';
 import type { StatusListener } from './listener.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
 import { type NatsServer, startNatsServer } from './nats.js';

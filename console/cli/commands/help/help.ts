@@ -1,6 +1,6 @@
 /** Help, made from the commands as data. */
 
-import { cells, fitted, wrap } from '../../../state/words/text.js';
+import { cells, fitted, wrap } from '../../../presentation/text.js';
 import { configSetting, outputSettings } from '../../config/common.js';
 import type { Setting, SettingGroup, SettingTable } from '../../config/setting.js';
 import { type Command, commandLine } from '../command.js';

@@ -4,14 +4,21 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { featureGates } from '../../../../messaging/feature-gates.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { isExport, parseFile, readExport } from '../../../exchange/export-file.js';
-import { invalidImport } from '../../../exchange/invalid-import.js';
-import { isOpenZiti, readOpenZiti } from '../../../exchange/openziti.js';
-import { countByKind, type ImportPlan, isSame, planImport, type Remark, type Source } from '../../../exchange/plan.js';
-import { keyOf, readModel, type WholeModel } from '../../../exchange/read-model.js';
-import { type ImportOutcome, runImport } from '../../../exchange/run-import.js';
-import { isTable, readTable } from '../../../exchange/table.js';
-import { countsInWords, formatCount, formatDuration, plural } from '../../../state/words/format.js';
+import { isExport, parseFile, readExport } from '../../../import-export/export-file.js';
+import { invalidImport } from '../../../import-export/invalid-import.js';
+import { isOpenZiti, readOpenZiti } from '../../../import-export/openziti.js';
+import {
+  countByKind,
+  type ImportPlan,
+  isSame,
+  planImport,
+  type Remark,
+  type Source,
+} from '../../../import-export/plan.js';
+import { keyOf, readModel, type WholeModel } from '../../../import-export/read-model.js';
+import { type ImportOutcome, runImport } from '../../../import-export/run-import.js';
+import { isTable, readTable } from '../../../import-export/table.js';
+import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { anyText, choice, onOff } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';

@@ -5,8 +5,8 @@ import { formatPosition, type Position, parsePosition } from '../../../../messag
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/schemas/model.js';
-import { formatTime } from '../../../state/words/format.js';
-import { changeText, fieldsOf, valueText } from '../../../state/words/past-changes.js';
+import { formatTime } from '../../../presentation/format.js';
+import { changeText, fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { integer, text } from '../../config/setting.js';
 import { type Column, tableLines } from '../../output/table.js';

@@ -1,7 +1,7 @@
 /** Reads entities from flags, or from a YAML or JSON file. */
 import * as z from 'zod';
-import { type EntityDocument, parseDocuments } from '../../../state/words/entity-document.js';
-import { specValue, typeOfField } from '../../../state/words/spec-values.js';
+import { type EntityDocument, parseDocuments } from '../../../presentation/entity-document.js';
+import { specValue, typeOfField } from '../../../presentation/spec-values.js';
 import { parseYaml } from '../../../typed-yaml.js';
 import { usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';

@@ -4,7 +4,7 @@ import { toQuorateError } from '../../../../messaging/errors.js';
 import { nthRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
-import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../state/words/entity-document.js';
+import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../presentation/entity-document.js';
 import { clientSettings, requestIdSetting, setting } from '../../config/common.js';
 import {
   anyText,

@@ -9,8 +9,8 @@ import {
   entityKindSchema,
   entityNameSchema,
 } from '../../../../messaging/schemas/model.js';
-import { entityYaml } from '../../../state/words/entity-document.js';
-import { byText, formatCount, formatTime } from '../../../state/words/format.js';
+import { entityYaml } from '../../../presentation/entity-document.js';
+import { byText, formatCount, formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { anyText, integer, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -2,7 +2,7 @@
 
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
-import { listed } from '../../../state/words/format.js';
+import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -11,8 +11,8 @@ import { type ClusterView, followCluster, readCluster } from '../cluster/cluster
 import { memberLines, roleOf, watchSetting } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
 import { type Session, withSession } from '../session.js';
+import { understoodSettings } from './confirm-flags.js';
 import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
-import { understoodSettings } from './understood.js';
 
 type Committed = ApiResult<'members.list'>;
 

@@ -3,8 +3,8 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { clientSettings, setting } from '../../config/common.js';
 import { list, onOff, text } from '../../config/setting.js';
 import { always, defineCommand } from '../command.js';
+import { understoodSettings } from './confirm-flags.js';
 import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
-import { understoodSettings } from './understood.js';
 
 export const migrateCommand = defineCommand({
   path: ['migrate'],

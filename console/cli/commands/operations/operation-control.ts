@@ -1,10 +1,11 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
-import { operationTitle } from '../../../state/words/workflow-names.js';
+import { operationTitle } from '../../../presentation/workflow-names.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
 import { always, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { withSession } from '../session.js';
+import { inScriptOf, refuseUnconfirmed, understoodSettings } from './confirm-flags.js';
 import {
   detached,
   followOperation,
@@ -17,7 +18,6 @@ import {
   titleOf,
 } from './operation-flow.js';
 import { getOperation } from './operations.js';
-import { inScriptOf, refuseUnconfirmed, understoodSettings } from './understood.js';
 
 export const operationCancelCommand = defineCommand({
   path: ['operations', 'cancel'],

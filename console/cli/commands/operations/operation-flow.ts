@@ -13,18 +13,18 @@ import type {
   StepRecord,
   WorkflowParameters,
 } from '../../../../messaging/schemas/operations.js';
-import { capital, plural } from '../../../state/words/format.js';
-import { ofName } from '../../../state/words/of-name.js';
-import { entityTexts } from '../../../state/words/restored-entities.js';
-import { cells, wrap } from '../../../state/words/text.js';
-import { operationTitle } from '../../../state/words/workflow-names.js';
+import { capital, plural } from '../../../presentation/format.js';
+import { ofName } from '../../../presentation/of-name.js';
+import { entityTexts } from '../../../presentation/restored-entities.js';
+import { cells, wrap } from '../../../presentation/text.js';
+import { operationTitle } from '../../../presentation/workflow-names.js';
 import { requestIdSetting, setting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import type { Output, Style } from '../../output/output.js';
 import { argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
-import { inScriptOf, refuseUnconfirmed } from './understood.js';
+import { inScriptOf, refuseUnconfirmed } from './confirm-flags.js';
 
 export const operationSettings = {
   dryRun: setting({

@@ -2,9 +2,9 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
-import { formatDuration, formatTime } from '../../../state/words/format.js';
-import { ofName } from '../../../state/words/of-name.js';
-import { shortId } from '../../../state/words/workflow-names.js';
+import { formatDuration, formatTime } from '../../../presentation/format.js';
+import { ofName } from '../../../presentation/of-name.js';
+import { shortId } from '../../../presentation/workflow-names.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { integer } from '../../config/setting.js';
 import type { Output, Style } from '../../output/output.js';

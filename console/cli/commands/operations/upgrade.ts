@@ -2,13 +2,13 @@
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
 import { softwareVersion } from '../../../../messaging/version.js';
-import { inOrder } from '../../../state/words/format.js';
+import { inOrder } from '../../../presentation/format.js';
 import { clientSettings } from '../../config/common.js';
 import { type ClusterView, readCluster } from '../cluster/cluster-view.js';
 import { always, argument, defineCommand, usageError } from '../command.js';
 import { withSession } from '../session.js';
+import { understoodSettings } from './confirm-flags.js';
 import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
-import { understoodSettings } from './understood.js';
 
 export const upgradeCommand = defineCommand({
   path: ['upgrade'],

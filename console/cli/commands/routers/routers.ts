@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { byText, formatDuration, plural } from '../../../state/words/format.js';
+import { byText, formatDuration, plural } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

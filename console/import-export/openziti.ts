@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
-import { asNumber, asText, asTruth } from '../state/words/spec-values.js';
+import { asNumber, asText, asTruth } from '../presentation/spec-values.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
 import { RouterRoles } from './openziti-routers.js';

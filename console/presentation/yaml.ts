@@ -1,6 +1,6 @@
 /** Formats values as YAML, with different colours for keys and values. */
 import { stringify } from 'yaml';
-import type { Tone } from '../../theme.js';
+import type { Tone } from '../theme.js';
 import { clean, cut } from './text.js';
 
 interface Piece {

@@ -1,5 +1,5 @@
 /** Formats numbers, durations and times for operators. Pure: the caller passes the time. */
-import { formatClock, formatCount, formatDuration } from '../../../messaging/text/words.js';
+import { formatClock, formatCount, formatDuration } from '../../messaging/text/words.js';
 
 export {
   byText,
@@ -10,7 +10,7 @@ export {
   inOrder,
   listed,
   plural,
-} from '../../../messaging/text/words.js';
+} from '../../messaging/text/words.js';
 
 /** A rate with a sensible number of digits: `0`, `0.4`, `12`, `1,204`. */
 export function formatRate(value: number): string {

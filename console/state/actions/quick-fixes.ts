@@ -3,9 +3,9 @@
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { membersOf } from '../../../messaging/health/members.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
+import { withOperation } from '../../presentation/operation-reasons.js';
 import { operationsOf } from '../lists/tables.js';
 import type { State } from '../state.js';
-import { withOperation } from '../words/operation-reasons.js';
 
 export interface Mend {
   readonly reason: Reason;

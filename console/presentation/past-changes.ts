@@ -1,5 +1,5 @@
 /** Past changes of the model in words, for the command line and the console. */
-import type { ChangeCount, Content, PastChange, UndoStep } from '../../../messaging/schemas/changes.js';
+import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging/schemas/changes.js';
 import { type FieldChange, fieldChanges } from './entity-document.js';
 import { plural } from './format.js';
 

@@ -1,6 +1,6 @@
 /** An import goes on while the cluster works, however late one answer is, and stops when nothing is answered any more. */
 import test from 'ava';
-import { runImport } from '../../console/exchange/run-import.js';
+import { runImport } from '../../console/import-export/run-import.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { ApiClient, Entity } from '../../messaging/index.js';
 

@@ -5,7 +5,7 @@
  */
 import { identifierPattern } from '../../messaging/identifiers.js';
 import { entityIdSchema, specFields } from '../../messaging/schemas/model.js';
-import { specValue, typeOfField } from '../state/words/spec-values.js';
+import { specValue, typeOfField } from '../presentation/spec-values.js';
 import { type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';

@@ -4,9 +4,9 @@
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
-import { parseFile } from '../../console/exchange/export-file.js';
-import { isOpenZiti, readOpenZiti } from '../../console/exchange/openziti.js';
-import { planImport, type Source } from '../../console/exchange/plan.js';
+import { parseFile } from '../../console/import-export/export-file.js';
+import { isOpenZiti, readOpenZiti } from '../../console/import-export/openziti.js';
+import { planImport, type Source } from '../../console/import-export/plan.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { entityDraftSchema } from '../../messaging/schemas/model.js';
 import { prepareCreate } from '../../node/model/index.js';

@@ -2,10 +2,10 @@
  * Adds unfinished operations to the reasons of the cluster's health, and removes advice that would disturb them. Used by the
  * console and by `quorate status`.
  */
-import { worstFirst } from '../../../messaging/health/judge.js';
-import type { Reason } from '../../../messaging/health/reasons.js';
-import type { OperationView } from '../../../messaging/schemas/operations.js';
-import { operationFailedMs } from '../limits.js';
+import { worstFirst } from '../../messaging/health/judge.js';
+import type { Reason } from '../../messaging/health/reasons.js';
+import type { OperationView } from '../../messaging/schemas/operations.js';
+import { operationFailedMs } from '../state/limits.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
 

@@ -1,6 +1,6 @@
 /** An export stands at one position, though its pages come from many: against a model that changes at every request. */
 import test from 'ava';
-import { readModel } from '../../console/exchange/read-model.js';
+import { readModel } from '../../console/import-export/read-model.js';
 import { entitiesSha256 } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { ApiClient, Entity, Position } from '../../messaging/index.js';

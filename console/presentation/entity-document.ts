@@ -3,16 +3,16 @@
  */
 import { parseAllDocuments, stringify } from 'yaml';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../messaging/errors.js';
 import {
   type Entity,
   type EntityPatch,
   entityIdSchema,
   entityKindSchema,
   entityNameSchema,
-} from '../../../messaging/schemas/model.js';
-import { firstProblem, plainWords } from '../../../messaging/text/schema-problem.js';
-import { asTyped, invisibleCause } from '../../typed-yaml.js';
+} from '../../messaging/schemas/model.js';
+import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
+import { asTyped, invisibleCause } from '../typed-yaml.js';
 import { asText, specValues } from './spec-values.js';
 
 /** One document of a file. Times set by the controllers (createdAt, updatedAt) are accepted and ignored. */

@@ -9,7 +9,7 @@ import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
-import { specValues } from '../state/words/spec-values.js';
+import { specValues } from '../presentation/spec-values.js';
 import { exactNumber, invisibleCause, parseYaml } from '../typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { tableOf } from './write-table.js';

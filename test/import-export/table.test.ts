@@ -1,8 +1,8 @@
 /** Tables of routers and services, as spreadsheets save them: understood, or refused with the line and what to write there. */
 import test from 'ava';
-import { makeExport, writeExport } from '../../console/exchange/export-file.js';
-import { isSame } from '../../console/exchange/plan.js';
-import { isTable, readTable } from '../../console/exchange/table.js';
+import { makeExport, writeExport } from '../../console/import-export/export-file.js';
+import { isSame } from '../../console/import-export/plan.js';
+import { isTable, readTable } from '../../console/import-export/table.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { Entity } from '../../messaging/index.js';
 

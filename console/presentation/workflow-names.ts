@@ -2,7 +2,7 @@
  * How an operation is called, whatever its workflow: made from its parameters, so that a workflow that a later version
  * brings has a name here too.
  */
-import type { ParametersView } from '../../../messaging/index.js';
+import type { ParametersView } from '../../messaging/index.js';
 import { ofName } from './of-name.js';
 
 /** Where the name of the workflow alone does not say what is done. */
