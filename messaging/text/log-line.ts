@@ -14,41 +14,51 @@ export interface LogEntry {
   readonly fields: LogFields;
 }
 
+export type LogFormat = 'json' | 'text' | 'coloured';
+
 /** With its line break. */
-export function logLine({ at, level, message, by, fields }: LogEntry, pretty: boolean): string {
+export function logLine({ at, level, message, by, fields }: LogEntry, format: LogFormat): string {
   const time = new Date(at).toISOString();
-  const line = pretty
-    ? prettyLine(time, level, message, fields)
-    : JSON.stringify({ time, level, message, ...by, ...fields });
-  return `${withoutSecrets(line)}\n`;
-}
-
-const colours: Readonly<Record<LogLevel, number>> = { debug: 90, info: 36, warn: 33, error: 31 };
-
-function prettyLine(time: string, level: LogLevel, message: string, fields: LogFields): string {
+  if (format === 'json') return `${JSON.stringify({ time, level, message, ...by, ...fields }, hideSecrets)}\n`;
+  const paint = (colour: number, text: string): string =>
+    format === 'coloured' ? `\u001b[${colour}m${text}\u001b[0m` : text;
   const rest = Object.entries(fields)
     .filter(([, value]) => value !== undefined)
-    .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .map(([key, value]) => `${key}=${fieldText(hideSecrets(key, value))}`)
     .join(' ');
-  return `\u001b[90m${time.slice(11, 23)}\u001b[0m \u001b[${colours[level]}m${level.padEnd(5)}\u001b[0m ${message}${rest === '' ? '' : ` \u001b[90m${rest}\u001b[0m`}`;
+  const start = `${paint(grey, time.slice(11, 23))} ${paint(colours[level], level.padEnd(5))} ${withoutSecrets(message)}`;
+  return rest === '' ? `${start}\n` : `${start} ${paint(grey, rest)}\n`;
 }
 
-/**
- * Removes secrets from a log line: NKey seeds, JWTs, credentials in addresses, and values under the name of a secret. Our code
- * logs none of them; this catches those in a library's error, or in a mistake of ours.
- */
+const grey = 90;
+const colours: Readonly<Record<LogLevel, number>> = { debug: grey, info: 36, warn: 33, error: 31 };
+
+const fieldText = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value, hideSecrets));
+
 const hidden = '[hidden]';
+const secretNames = 'pass|password|token|seed|secret|nkeySeed|jwt|auth_token';
+const secretName = new RegExp(`^(?:${secretNames})$`, 'i');
 
 /** Each pattern with its replacement. */
 const secrets: readonly (readonly [RegExp, string])[] = [
   // `SU…`, `SA…`, …: a seed in base 32, 58 characters in all.
   [/\bS[ACNOUX][A-Z2-7]{56}\b/g, hidden],
   [/\beyJ[\w-]{8,}\.[\w-]+\.[\w-]+/g, hidden],
-  [/(:\/\/)[^\s/@"]+@/g, `$1${hidden}@`],
-  [/("(?:pass|password|token|seed|secret|nkeySeed|jwt|auth_token)":)"(?:[^"\\]|\\.)*"/gi, `$1"${hidden}"`],
-  [/\b((?:pass|password|token|seed|secret|nkeySeed|jwt|auth_token)=)\S+/gi, `$1${hidden}`],
+  [/(:\/\/)[^\s/@]+@/g, `$1${hidden}@`],
+  [new RegExp(`("(?:${secretNames})":)"(?:[^"\\\\]|\\\\.)*"`, 'gi'), `$1"${hidden}"`],
+  [new RegExp(`\\b((?:${secretNames})=)\\S+`, 'gi'), `$1${hidden}`],
 ];
 
-function withoutSecrets(line: string): string {
-  return secrets.reduce((text, [pattern, instead]) => text.replace(pattern, instead), line);
+/**
+ * Removes secrets from one value before it is serialised, so that a replacement cannot break the JSON: NKey seeds, JWTs,
+ * credentials in addresses, and values under the name of a secret. Our code logs none of them; this catches those in a
+ * library's error, or in a mistake of ours.
+ */
+function hideSecrets(key: string, value: unknown): unknown {
+  if (value !== undefined && value !== null && secretName.test(key)) return hidden;
+  return typeof value === 'string' ? withoutSecrets(value) : value;
+}
+
+function withoutSecrets(text: string): string {
+  return secrets.reduce((rest, [pattern, instead]) => rest.replace(pattern, instead), text);
 }

@@ -2,6 +2,8 @@
 
 import type { ConnectionOptions } from '../../messaging/nats/connection.js';
 import type { VersionRange } from '../../messaging/protocol.js';
+import type { LogFormat } from '../../messaging/text/log-line.js';
+import type { LogOutput } from '../../messaging/text/log-output.js';
 import type { CompactionPolicy } from '../cluster/disk/compaction.js';
 import type { MemberTiming } from '../cluster/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';
@@ -48,7 +50,10 @@ export interface ControllerConfig {
   /** Default: off. */
   readonly http?: HttpWanted;
   readonly logLevel: LogLevel;
-  readonly logPretty: boolean;
+  /** Default: JSON. */
+  readonly logFormat?: LogFormat;
+  /** Default: standard error. */
+  readonly logOutput?: LogOutput;
   /** Protocol versions of this controller; default: those of this build. Tests set fewer to imitate an older build. */
   readonly protocol?: VersionRange;
   /** Called after each step of a change between standalone and cluster, so that tests can kill the process there. */

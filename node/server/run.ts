@@ -12,6 +12,7 @@ import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { ownFirst } from '../../messaging/nats/server-order.js';
 import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { LogOutput } from '../../messaging/text/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { systemClock } from '../cluster/clock.js';
 import { decideStart, type StartAction } from '../cluster/start/decide-start.js';
@@ -63,12 +64,15 @@ interface Surroundings {
 
 /** @throws QuorateError where the start-up table refuses to start, or NATS refuses the credentials. */
 export async function runController(config: ControllerConfig): Promise<RunningController> {
+  const { logOutput = new LogOutput(process.stderr.fd) } = config;
   const log = createLog({
     clock: systemClock,
     level: config.logLevel,
-    pretty: config.logPretty,
+    format: config.logFormat,
     fields: { cluster: config.cluster, node: config.nodeId },
+    write: (line) => logOutput.write(line),
   });
+  logOutput.onResumed = (dropped) => log.warn('log-dropped', 'lines of the log were dropped', { dropped });
   const logLevels = new LogLevels(log, systemClock);
   // The signal changes the log level even when no request can reach the controller.
   const onSignal = (): void => void logLevels.toggleDebug('SIGUSR2');

@@ -32,7 +32,6 @@ const controller = await runController({
   restoreFrom: null,
   standalone: true,
   logLevel: 'info',
-  logPretty: false,
   routerHeartbeatMs: 500,
   onModeStep: (step) => {
     if (isLast(step)) end();

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { routerLogCodes } from '../../messaging/router/log-codes.js';
+import type { LogFormat } from '../../messaging/text/log-line.js';
 import type { Clock } from '../../node/cluster/clock.js';
 import { logCodes } from '../../node/server/log/codes.js';
 import { createLog, type Log } from '../../node/server/log/index.js';
@@ -39,7 +40,7 @@ function handClock(): Clock & { go(ms: number): void } {
   };
 }
 
-function memoryLog(options: { readonly level?: Log['level']; readonly pretty?: boolean } = {}) {
+function memoryLog(options: { readonly level?: Log['level']; readonly format?: LogFormat } = {}) {
   const clock = handClock();
   const written: string[] = [];
   const log = createLog({
@@ -98,8 +99,8 @@ test('a warning that repeats is written once a second, and the next one counts t
 
 test('text that looks like a secret is not written, in any field', (t) => {
   const seed = `SU${'A2'.repeat(28)}`;
-  for (const pretty of [false, true]) {
-    const { log, written } = memoryLog({ pretty });
+  for (const format of ['json', 'text', 'coloured'] as const) {
+    const { log, written } = memoryLog({ format });
     log.info(`connecting with ${seed}`, {
       servers: ['nats://alice:hunter2@10.0.0.1:4222'],
       error: 'Authorization: eyJhbGciOiJlZDI1.eyJqdGkiOiJ4.c2lnbmF0dXJl',
@@ -109,9 +110,21 @@ test('text that looks like a secret is not written, in any field', (t) => {
     });
     const said = written.join('');
     for (const secret of [seed, 'hunter2', 'alice', 'c2lnbmF0dXJl', 'hunter3', 'quoted', 'hunter4'])
-      t.false(pretty && secret === 'quoted' ? false : said.includes(secret), `${secret} in ${said}`);
+      t.false(said.includes(secret), `${secret} in ${said}`);
+    t.is(said.includes('\u001b'), format === 'coloured');
     t.true(said.includes('nats://10.0.0.1:4222 token of a subject'), said);
   }
+});
+
+test('a line stays valid JSON with all its fields when a secret is removed', (t) => {
+  const { log, lines } = memoryLog();
+  log.info('refused: token=abc', { error: 'sent {"pass":"hunter2"}', url: 'x?secret=a\\', index: 7 });
+  t.like(lines()[0], {
+    message: 'refused: token=[hidden]',
+    error: 'sent {"pass":"[hidden]"}',
+    url: 'x?secret=[hidden]',
+    index: 7,
+  });
 });
 
 test('a level that was set for a time goes back to that of the start; a signal switches', (t) => {

@@ -71,7 +71,7 @@ async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDi
     nodeId: 'n1',
     clock,
     alarms,
-    log: createLog({ clock, level: 'error', pretty: false, fields: {}, write: () => undefined }),
+    log: createLog({ clock, level: 'error', fields: {}, write: () => undefined }),
     meta: () => storage.model.meta(),
     create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
     verify: (path) => storage.verifySnapshot(path),

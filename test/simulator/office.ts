@@ -140,7 +140,7 @@ export class Office {
       {
         config: {
           ...{ cluster: clusterName, nodeId: id, name: id, dataDirectory: '', nats: { servers: [] }, advertise: [] },
-          ...{ bootstrap: false, restoreFrom: null, logLevel: 'error', logPretty: false },
+          ...{ bootstrap: false, restoreFrom: null, logLevel: 'error' },
         },
         ...{ version: 'simulated', clock, storage, startedAt: this.#startedAt, state, publishedIndex: 0 },
         replica: state === 'member' ? member : undefined,

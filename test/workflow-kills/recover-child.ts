@@ -23,6 +23,5 @@ const controller = await runController({
   bootstrap: false,
   restoreFrom: null,
   logLevel: 'info',
-  logPretty: false,
 });
 process.once('SIGTERM', () => void controller.stop().then(() => process.exit(0)));

@@ -1,5 +1,57 @@
-/** Tells a long-running command when to stop: on a signal, or when its parent process has ended. */
+/** Signals and output of long-running commands: when to stop, and what must never stop them. */
+import { isatty } from 'node:tty';
+import type { LogFormat } from '../../../messaging/text/log-line.js';
+import { LogOutput } from '../../../messaging/text/log-output.js';
 import type { CommandContext } from './command.js';
+
+const standardError = 2;
+/** Longest wait for the last lines of the log. */
+const flushMaxMs = 1_000;
+
+export interface Daemon {
+  readonly stop: AbortSignal;
+  readonly logOutput: LogOutput;
+  readonly logFormat: LogFormat;
+}
+
+export interface DaemonSettings {
+  readonly exitWithParent: boolean;
+  readonly logFormat?: 'json' | 'text' | undefined;
+}
+
+/**
+ * Runs a controller or a router. Tools that rotate logs or reload services send SIGHUP or SIGUSR1. By default the first would
+ * end the process in a way that systemd counts as a success, and the second would open Node's debugger on a port. There is
+ * nothing to reload, so both are ignored, unless SIGHUP means that the terminal of the log has closed.
+ */
+export async function runDaemon(
+  context: CommandContext,
+  settings: DaemonSettings,
+  run: (daemon: Daemon) => Promise<void>,
+): Promise<void> {
+  const { out } = context;
+  const hadTerminal = isatty(standardError);
+  const hangUp = new AbortController();
+  const onHangUp = (): void => {
+    if (hadTerminal && !isatty(standardError)) hangUp.abort();
+  };
+  const ignore = (): void => undefined;
+  process.on('SIGHUP', onHangUp).on('SIGUSR1', ignore).on('SIGUSR2', ignore);
+  const isText = settings.logFormat === undefined ? hadTerminal : settings.logFormat === 'text';
+  const hasColour = out.style('dim', 'text', out.io.stderr) !== 'text';
+  const logOutput = new LogOutput(standardError);
+  const stop = AbortSignal.any([stopSignal(context, settings.exitWithParent), hangUp.signal]);
+  try {
+    await run({ stop, logOutput, logFormat: isText ? (hasColour ? 'coloured' : 'text') : 'json' });
+  } finally {
+    // An exit waits for all threads, so only a signal ends a process whose write to the log blocks.
+    if (!(await logOutput.flush(flushMaxMs))) {
+      process.removeAllListeners('SIGTERM');
+      process.kill(process.pid, stop.aborted ? 'SIGTERM' : 'SIGKILL');
+    }
+    process.off('SIGHUP', onHangUp).off('SIGUSR1', ignore).off('SIGUSR2', ignore);
+  }
+}
 
 /** Longest time for an orderly stop after the parent has ended. */
 const orphanStopMaxMs = 4_000;

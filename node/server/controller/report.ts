@@ -41,6 +41,7 @@ export class Report {
       requests: api.counters.requests,
       requestsRefused: api.counters.refused,
       events: events.published,
+      logLinesDropped: config.logOutput?.dropped ?? 0,
       raftSent: transport.sent,
       raftReceived: transport.received,
       rejectedSender: watches.senders.rejected,

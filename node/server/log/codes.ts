@@ -51,6 +51,11 @@ export const logCodes = {
     meaning: 'The controller has stopped because of an error; the line contains the error and its code.',
     remedy: 'Fix the cause in the line, then start the controller again.',
   },
+  'log-dropped': {
+    level: 'warn',
+    meaning: 'Lines of this log were dropped, because its reader had stopped or its disk was full.',
+    remedy: 'Check the program or the file that receives the log; `quorate events` still shows what happened.',
+  },
   'history-not-written': {
     level: 'warn',
     meaning:

@@ -2,7 +2,7 @@
  * The log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in `codes.ts`; repeated
  * warnings are written once a second. Secrets are removed from every line.
  */
-import { type LogFields, type LogLevel, logLevels, logLine } from '../../../messaging/text/log-line.js';
+import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/text/log-line.js';
 import type { Clock } from '../../cluster/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
 
@@ -26,10 +26,10 @@ export interface Log {
 export interface LogOptions {
   readonly clock: Clock;
   readonly level?: LogLevel;
-  readonly pretty?: boolean;
+  readonly format?: LogFormat | undefined;
   /** Fields for every line, e.g. cluster and node. */
   readonly fields?: LogFields;
-  readonly write?: (line: string) => void;
+  readonly write: (line: string) => void;
 }
 
 const limitedEveryMs = 1_000;
@@ -110,8 +110,7 @@ class LineLog implements Log {
 
   #write(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.writes(level)) return;
-    const { clock, fields: by = {}, pretty = false } = this.#options;
-    const write = this.#options.write ?? ((line: string) => void process.stderr.write(line));
-    write(logLine({ at: clock.now(), level, message, by, fields: { ...this.#moment(), ...fields } }, pretty));
+    const { clock, fields: by = {}, format = 'json', write } = this.#options;
+    write(logLine({ at: clock.now(), level, message, by, fields: { ...this.#moment(), ...fields } }, format));
   }
 }

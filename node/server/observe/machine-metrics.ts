@@ -68,6 +68,13 @@ export const processMetrics: readonly Metric[] = [
     read: ({ runtime }) => runtime.loopBusySeconds,
   },
   {
+    name: 'quorate_log_lines_dropped_total',
+    type: 'counter',
+    group: 'Process',
+    help: 'Lines of the log that could not be written',
+    read: of(({ status }) => status.counters['logLinesDropped'] ?? 0),
+  },
+  {
     name: 'process_cpu_seconds_total',
     type: 'counter',
     group: 'Process',

@@ -15,7 +15,7 @@ import {
 import { anyText, durationMs, httpAddress, integer, list, onOff, path, text } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
-import { aborted, stopSignal } from '../signals.js';
+import { aborted, runDaemon } from '../signals.js';
 
 export const nodeCommand = defineCommand({
   path: ['node'],
@@ -259,46 +259,48 @@ export const nodeCommand = defineCommand({
         { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
       );
     }
-    const stop = stopSignal(context, given.exitWithParent);
-    const { runController, timingOf } = await import('../../../../node/server/run.js');
-    const nats = connectionOptions(given);
-    const starting = runController({
-      timing: timingOf(given.electionTimeout, given.heartbeatInterval),
-      compaction: { everyEntries: given.compactEvery, keepEntries: given.compactKeep },
-      priority: given.priority,
-      compareEveryMs: given.compareEvery,
-      history: { keepMs: given.historyKeep, eventsMax: given.historyMax },
-      backup:
-        given.backupEvery === undefined
-          ? undefined
-          : {
-              everyMs: given.backupEvery,
-              keep: given.backupKeep,
-              directory: resolve(given.backupDirectory ?? join(given.dataDirectory, 'backups')),
-            },
-      cluster: given.cluster,
-      nodeId: given.id,
-      name: given.name ?? given.id,
-      dataDirectory: given.dataDirectory,
-      nats,
-      insecure: given.insecure,
-      requestsPerSecondMax: given.requestsPerSecond,
-      protocol: spokenVersions(context.env),
-      advertise: given.advertise ?? nats.servers,
-      bootstrap: given.bootstrap,
-      bootstrapExpect: given.bootstrapExpect,
-      restoreFrom: given.restoreFrom === undefined ? null : resolve(given.restoreFrom),
-      standalone: given.standalone,
-      http: given.http,
-      logLevel: given.logLevel,
-      logPretty: given.logFormat === undefined ? context.out.io.stderr.isTTY === true : given.logFormat === 'text',
+    await runDaemon(context, given, async ({ stop, logOutput, logFormat }) => {
+      const { runController, timingOf } = await import('../../../../node/server/run.js');
+      const nats = connectionOptions(given);
+      const starting = runController({
+        timing: timingOf(given.electionTimeout, given.heartbeatInterval),
+        compaction: { everyEntries: given.compactEvery, keepEntries: given.compactKeep },
+        priority: given.priority,
+        compareEveryMs: given.compareEvery,
+        history: { keepMs: given.historyKeep, eventsMax: given.historyMax },
+        backup:
+          given.backupEvery === undefined
+            ? undefined
+            : {
+                everyMs: given.backupEvery,
+                keep: given.backupKeep,
+                directory: resolve(given.backupDirectory ?? join(given.dataDirectory, 'backups')),
+              },
+        cluster: given.cluster,
+        nodeId: given.id,
+        name: given.name ?? given.id,
+        dataDirectory: given.dataDirectory,
+        nats,
+        insecure: given.insecure,
+        requestsPerSecondMax: given.requestsPerSecond,
+        protocol: spokenVersions(context.env),
+        advertise: given.advertise ?? nats.servers,
+        bootstrap: given.bootstrap,
+        bootstrapExpect: given.bootstrapExpect,
+        restoreFrom: given.restoreFrom === undefined ? null : resolve(given.restoreFrom),
+        standalone: given.standalone,
+        http: given.http,
+        logLevel: given.logLevel,
+        logFormat,
+        logOutput,
+      });
+      // A controller waits for a NATS server without limit, but a stop signal ends the wait.
+      const controller = await Promise.race([starting, aborted(stop)]);
+      if (controller === undefined) return;
+      const onStop = (): void => void controller.stop();
+      if (stop.aborted) onStop();
+      else stop.addEventListener('abort', onStop, { once: true });
+      await controller.closed;
     });
-    // A controller waits for a NATS server without limit, but a stop signal ends the wait.
-    const controller = await Promise.race([starting, aborted(stop)]);
-    if (controller === undefined) return;
-    const onStop = (): void => void controller.stop();
-    if (stop.aborted) onStop();
-    else stop.addEventListener('abort', onStop, { once: true });
-    await controller.closed;
   },
 });

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
-import { logLevels, logLine } from '../../../../messaging/text/log-line.js';
+import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/text/log-line.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import {
   connectionSettings,
@@ -15,7 +15,7 @@ import {
 import { choice, text } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
-import { stopSignal } from '../signals.js';
+import { type Daemon, runDaemon } from '../signals.js';
 
 export const routerCommand = defineCommand({
   path: ['router'],
@@ -61,26 +61,38 @@ export const routerCommand = defineCommand({
   ],
   async run(context, given) {
     const { servers, ...credentials } = connectionOptions(given);
-    const stop = stopSignal(context, given.exitWithParent);
     mkdirSync(given.dataDirectory, { recursive: true });
-    const { stderr } = context.out.io;
-    const isPretty = given.logFormat === undefined ? stderr.isTTY === true : given.logFormat === 'text';
-    const by = { cluster: given.cluster, router: given.id };
-    const { runRouterAgent } = await import('../../../../messaging/router/index.js');
-    await runRouterAgent({
-      cluster: given.cluster,
-      id: given.id,
-      servers,
-      credentials,
-      dataDirectory: given.dataDirectory,
-      version: softwareVersion,
-      protocol: spokenVersions(context.env),
-      scope: given.scope,
-      signal: stop,
-      log: (level, message, fields = {}) => {
-        if (logLevels.indexOf(level) < logLevels.indexOf(given.logLevel)) return;
-        stderr.write(logLine({ at: Date.now(), level, message, by, fields }, isPretty));
-      },
+    await runDaemon(context, given, async (daemon) => {
+      const log = routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel);
+      const { runRouterAgent } = await import('../../../../messaging/router/index.js');
+      await runRouterAgent({
+        cluster: given.cluster,
+        id: given.id,
+        servers,
+        credentials,
+        dataDirectory: given.dataDirectory,
+        version: softwareVersion,
+        protocol: spokenVersions(context.env),
+        scope: given.scope,
+        signal: daemon.stop,
+        log,
+      });
     });
   },
 });
+
+/** The log of a router. As on a controller, SIGUSR2 switches between `debug` and the configured level. */
+function routerLog({ logOutput, logFormat }: Daemon, by: LogFields, configured: LogLevel) {
+  let lowest = configured;
+  const write = (level: LogLevel, message: string, fields: LogFields): void =>
+    logOutput.write(logLine({ at: Date.now(), level, message, by, fields }, logFormat));
+  logOutput.onResumed = (dropped) => write('warn', 'lines of the log were dropped', { code: 'log-dropped', dropped });
+  process.on('SIGUSR2', () => {
+    const from = lowest;
+    lowest = from === 'debug' ? configured : 'debug';
+    write('info', 'changed the level of the log', { from, to: lowest, because: 'SIGUSR2' });
+  });
+  return (level: LogLevel, message: string, fields: LogFields = {}): void => {
+    if (logLevels.indexOf(level) >= logLevels.indexOf(lowest)) write(level, message, fields);
+  };
+}
