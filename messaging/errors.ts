@@ -209,6 +209,10 @@ export const errorTable = {
     'Free space on the disk of its data directory. A running controller continues by itself; start a stopped one again.',
     true,
   ),
+  'disk-failed': entry(
+    'A disk or a mount reports errors.',
+    'Read the kernel log (`dmesg`), repair or mount the file system again, and retry.',
+  ),
   'snapshot-invalid': entry(
     'The snapshot file is incomplete or damaged.',
     'Use another snapshot; `quorate snapshot inspect FILE` shows the contents of a file.',

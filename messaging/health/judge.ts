@@ -2,7 +2,7 @@
  * Judges the cluster's health: one sentence for the operator, and the reasons for it. The facts are statuses that controllers
  * published and the time at which this console heard them. Silence is never taken for health.
  */
-import type { ConfigurationView } from '../schemas/status.js';
+import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';
@@ -16,6 +16,7 @@ import {
   leaderOf,
   type MemberRow,
   membersOf,
+  withoutSilent,
 } from './members.js';
 import {
   alarmReasons,
@@ -48,20 +49,26 @@ export interface Health {
    * leader.
    */
   readonly ableVoters: readonly string[];
-  /** Whether a leader can commit; null while unknown. */
+  /** Whether a write would be accepted and committed now; null while unknown. */
   readonly takesWrites: boolean | null;
 }
 
+const electionTakes = 'An election takes up to two election timeouts.';
+
 const weight: Readonly<Record<Level, number>> = { bad: 3, warn: 2, info: 1, ok: 0 };
 
-export function judgeHealth(facts: ClusterFacts): Health {
-  if (!facts.connection.up) return cutOff(facts);
-  if (facts.nodes.size === 0) return nobodyHeard(facts);
-  const rows = membersOf(facts);
+export function judgeHealth(remembered: ClusterFacts): Health {
+  if (!remembered.connection.up) return cutOff(remembered);
+  if (remembered.nodes.size === 0) return nobodyHeard(remembered);
+  const facts = withoutSilent(remembered);
+  if (facts.nodes.size === 0) return allSilent(remembered);
+  // The last status of a silent member only tells for how long it has been silent.
+  const rows = membersOf(facts).map((row) => {
+    const last = remembered.nodes.get(row.id);
+    return last === undefined ? row : { ...row, ageMs: ageOf(remembered, last) };
+  });
   const known = configurationOf(facts);
   if (known === null) return noCluster(facts, rows);
-  const heardLast = Math.max(...[...facts.nodes.values()].map((record) => record.heardAt));
-  if (facts.now - heardLast > silentAfterMs) return allSilent(facts, heardLast);
   const leader = leaderOf(facts);
   const reasons = [
     ...rivalReasons(facts, leader),
@@ -122,10 +129,11 @@ function nobodyHeard(facts: ClusterFacts): Health {
     node: null,
   };
   const forText = waited === null ? '' : ` for ${formatDuration(waited)}`;
-  return result('bad', `NO CONTROLLER of cluster ${facts.cluster} heard${forText}`, [reason], null);
+  return result('bad', `NO CONTROLLER of cluster ${facts.cluster} heard${forText}`, [reason], null, noWrites);
 }
 
-function allSilent(facts: ClusterFacts, heardLast: number): Health {
+function allSilent(facts: ClusterFacts): Health {
+  const heardLast = Math.max(...[...facts.nodes.values()].map((record) => record.heardAt));
   const silentFor = formatDuration(facts.now - heardLast);
   const reason: Reason = {
     code: 'all-silent',
@@ -139,6 +147,7 @@ function allSilent(facts: ClusterFacts, heardLast: number): Health {
     `NO CONTROLLER heard for ${silentFor}; the data shown is from ${formatClock(heardLast)}`,
     [reason],
     null,
+    noWrites,
   );
 }
 
@@ -148,9 +157,17 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[]): Health {
   );
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone');
   const [alone] = standalone;
-  if (alone !== undefined) {
+  if (alone?.record != null) {
+    const refused = refusedWrites(alone.record.status, reasons, 0, []);
+    if (refused !== null) return refused;
     const sentence = `Standalone: ${listed(standalone.map((row) => row.id))} serves without a cluster, survives no failure`;
-    return result('warn', sentence, reasons, 0);
+    return result('warn', sentence, reasons, 0, { ableVoters: [], takesWrites: true });
+  }
+  const damaged = rows.filter((row) => row.record?.status.state === 'damaged').map((row) => row.id);
+  // These controllers held a cluster, so the advice to begin a new one would be wrong.
+  if (damaged.length > 0) {
+    const sentence = `NO WRITES: ${listed(damaged)} ${damaged.length === 1 ? 'is' : 'are'} out of service, and no other member is heard`;
+    return result('bad', sentence, reasons, null, noWrites);
   }
   const blank = rows.filter((row) => row.record?.status.state === 'blank');
   const expected = Math.max(...blank.map((row) => row.record?.status.bootstrapExpect ?? 0), 0);
@@ -170,7 +187,26 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[]): Health {
     node: null,
   };
   const who = blank.length === 0 ? plural(rows.length, 'controller') : plural(blank.length, 'blank controller');
-  return result('bad', `NO CLUSTER yet: ${who} heard, none is a member`, [reason, ...reasons], null);
+  return result('bad', `NO CLUSTER yet: ${who} heard, none is a member`, [reason, ...reasons], null, noWrites);
+}
+
+/** Pauses that an operator or the cluster has begun on purpose, and that end by themselves. */
+const plannedRefusals: ReadonlySet<string> = new Set(['paused', 'transferring']);
+
+/** The verdict if the leader, or the standalone controller, itself reports that it takes no writes. */
+function refusedWrites(
+  { node, writesRefused }: NodeStatus,
+  reasons: readonly Reason[],
+  spare: number,
+  ableVoters: readonly string[],
+): Health | null {
+  if (writesRefused === undefined) return null;
+  const { code, message, remedy } = writesRefused;
+  const level = plannedRefusals.has(code) ? 'warn' : 'bad';
+  const isSaid = reasons.some((reason) => reason.code === code && reason.node === node);
+  const all = isSaid ? reasons : [{ code, level, sentence: `${node}: ${message}`, remedy, node } as const, ...reasons];
+  const sentence = `${level === 'warn' ? 'WRITES PAUSED' : 'NO WRITES'}: ${message}`;
+  return result(level, sentence, all, spare, { ableVoters, takesWrites: false });
 }
 
 function withoutLeader(
@@ -239,7 +275,7 @@ function withoutLeader(
     sentence: 'No controller leads now; writes wait for an election.',
     remedy:
       full.length === 0
-        ? 'An election takes under a second. If this continues, check the network between the voters.'
+        ? `${electionTakes} If this continues, check the network between the voters.`
         : `A voter whose disk is full may be unable to vote: free space on ${inOrder(full)}, or bring the others back.`,
     node: null,
   };
@@ -283,7 +319,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       code: 'leader-silent',
       level: 'bad',
       sentence: `Leader ${id} has sent no status for ${formatDuration(age)}, and there is no new leader.`,
-      remedy: 'An election takes under a second. If this continues, check the other members.',
+      remedy: `${electionTakes} If this continues, check the other members.`,
       node: id,
     };
     return result(
@@ -306,6 +342,8 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       ...{ ableVoters, takesWrites: false },
     });
   }
+  const refused = refusedWrites(record.status, reasons, spare, ableVoters);
+  if (refused !== null) return refused;
   const [worst] = worstFirst(reasons);
   const survives = `survives ${spare === 0 ? 'no failure' : plural(spare, 'failure')}`;
   const base = `${count}, leader ${id}, ${survives}`;
@@ -359,7 +397,7 @@ function stoppedWrites(
     };
   }
   const stalledMs = raft.stalledMs ?? 0;
-  if (stalledMs < commitMsMax) return null;
+  if (stalledMs < (raft.stalledMsMax ?? commitMsMax)) return null;
   return {
     sentence: `leader ${id} is heard, but has committed nothing for ${formatDuration(stalledMs)} while writes wait`,
     reason: {

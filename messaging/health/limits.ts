@@ -1,4 +1,7 @@
-/** Thresholds for judging the cluster's health. */
+/**
+ * Thresholds for judging the cluster's health. Those for replication apply only to leaders of earlier versions: a leader now
+ * derives them from the cluster's timing, and reports them as `stalledMsMax`.
+ */
 
 /** A status older than this is shown with its age. */
 export const staleAfterMs = 2_000;

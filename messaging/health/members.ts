@@ -78,22 +78,48 @@ export function isFresh(facts: { readonly now: number }, record: HeardStatus): b
   return ageOf(facts, record) <= staleAfterMs;
 }
 
-/** All controllers that claim to lead: the highest term first, then the newest status. */
+/**
+ * The facts without the controllers that have fallen silent. A process that has just started knows no more than this, and one
+ * that has listened for days must reach the same verdict.
+ */
+export function withoutSilent(facts: ClusterFacts): ClusterFacts {
+  return { ...facts, nodes: new Map([...facts.nodes].filter(([, record]) => ageOf(facts, record) <= silentAfterMs)) };
+}
+
+/**
+ * Whether a status was overtaken by the held one, and must be ignored. Once the held one is silent, any status counts: the
+ * controller may have come back on an empty directory, with a lower incarnation.
+ */
+export function isOvertaken(status: NodeStatus, held: HeardStatus, now: number): boolean {
+  if (ageOf({ now }, held) > silentAfterMs) return false;
+  const { incarnation, sequence } = held.status;
+  return status.incarnation === incarnation ? status.sequence < sequence : status.incarnation < incarnation;
+}
+
+const standsAside = ({ record }: Leader): number => Number(record.status.writesRefused?.code === 'standing-aside');
+
+/**
+ * All controllers that claim to lead: the highest term first, then the newest status. The leader of a cluster that stands aside
+ * for another of the same name comes last.
+ */
 export function claimants(facts: ClusterFacts): readonly Leader[] {
   const found: Leader[] = [];
   for (const record of facts.nodes.values()) {
     const { raft, state } = record.status;
     if (raft?.role === 'leader' && state === 'member') found.push({ record, raft });
   }
-  return found.sort((a, b) => b.raft.term - a.raft.term || b.record.heardAt - a.record.heardAt);
+  return found.sort(
+    (a, b) => standsAside(a) - standsAside(b) || b.raft.term - a.raft.term || b.record.heardAt - a.record.heardAt,
+  );
 }
 
 /** The leader of the highest term, if its status is not older than `ageMsMax` and no member has gone past that term. */
 export function leaderOf(facts: ClusterFacts, ageMsMax: number = silentAfterMs): Leader | null {
-  const first = claimants(facts)[0];
-  if (first === undefined || ageOf(facts, first.record) > ageMsMax) return null;
+  const first = claimants(facts).find(({ record }) => ageOf(facts, record) <= ageMsMax);
+  if (first === undefined) return null;
   for (const record of facts.nodes.values()) {
-    const { raft } = record.status;
+    const { raft, clusterId } = record.status;
+    if (clusterId !== first.record.status.clusterId) continue;
     // A member that follows a leader of a later term proves that this claim is outdated.
     if (raft !== null && raft.term > first.raft.term && raft.leader !== null && record.heardAt >= first.record.heardAt)
       return null;
@@ -116,14 +142,18 @@ export function lagOf(progress: ProgressView | null): number | null {
   return isUnreached ? null : progress.lag;
 }
 
-/** The newest committed configuration that any controller reported, with the controller that reported it. */
+/**
+ * The newest committed configuration that any controller reported, with the controller that reported it. Silent controllers count
+ * only if all are silent, because the cluster that they knew may no longer exist.
+ */
 export function configurationOf(
   facts: ClusterFacts,
 ): { readonly configuration: ConfigurationView; readonly by: HeardStatus } | null {
   const leader = leaderOf(facts);
   if (leader !== null) return { configuration: leader.raft.configuration, by: leader.record };
   let best: { readonly record: HeardStatus; readonly raft: RaftView } | null = null;
-  for (const record of facts.nodes.values()) {
+  const present = withoutSilent(facts).nodes;
+  for (const record of (present.size > 0 ? present : facts.nodes).values()) {
     const { raft, state } = record.status;
     if (raft === null || state === 'removed') continue;
     if (best === null || raft.applied > best.raft.applied) best = { record, raft };

@@ -5,10 +5,10 @@
 import type { ConfigurationView } from '../schemas/status.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import type { Level } from './level.js';
-import { acknowledgedMsMax, contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
+import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
 import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
 import { versionReasons } from './version-reasons.js';
-import { isUnheard } from './voters.js';
+import { isStalled, isUnheard } from './voters.js';
 
 export interface Reason {
   /** Stable name, e.g. `member-silent`. */
@@ -50,8 +50,8 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
         remedy: 'Stop both controllers, keep their data directories, and report this with their logs.',
         node: id,
       });
-    } else if (rival.record.heardAt > record.roleSince.at + staleAfterMs / 2) {
-      // A claim from before the election is outdated, not false. Only a status published since then counts.
+    } else if (facts.startedAt === null || rival.record.heardAt > record.roleSince.at + staleAfterMs / 2) {
+      // A claim from before the election is outdated, not false. Only a status published since then counts, or an answer given just now.
       reasons.push({
         code: 'stale-leader',
         level: 'warn',
@@ -219,7 +219,7 @@ function contactReason(row: MemberRow, leader: Leader | null): Reason | null {
       'Wait a second: it answers, or is reported as silent.',
     );
   }
-  if ((progress.stalledMs ?? 0) > acknowledgedMsMax && progress.state !== 'snapshot' && progress.full !== true) {
+  if (isStalled(progress) && progress.state !== 'snapshot' && progress.full !== true) {
     return about(
       row,
       'not-acknowledging',
@@ -228,7 +228,7 @@ function contactReason(row: MemberRow, leader: Leader | null): Reason | null {
       'Check its disk (sync latency), and its connections at its NATS server.',
     );
   }
-  if (progress.lastContactMs === null || progress.lastContactMs <= contactMsMax) return null;
+  if (progress.lastContactMs === null || progress.lastContactMs <= (progress.stalledMsMax ?? contactMsMax)) return null;
   const sentence = `was last in contact with the leader ${formatDuration(progress.lastContactMs)} ago.`;
   return about(row, 'contact-slow', 'warn', sentence, 'Check its load, its disk and the network between them.');
 }
@@ -251,7 +251,7 @@ function catchUpReason(row: MemberRow): Reason | null {
       // A new learner usually begins with a snapshot, so this is no warning.
       row.membership === 'learner' ? 'info' : 'warn',
       "is behind the leader's log and is receiving a snapshot.",
-      'Wait until it has caught up.',
+      'Wait until it has caught up. If it installs one snapshot after another, its link or disk is slower than the writes.',
     );
   }
   const lag = lagOf(progress);

@@ -32,8 +32,12 @@ export function inabilityOf({ progress, status, leads }: Evidence): Inability | 
   if (leads) return null;
   if (isUnheard(progress)) return 'unheard';
   if (progress?.state === 'snapshot') return 'behind';
-  return (progress?.stalledMs ?? 0) > acknowledgedMsMax ? 'unanswered' : null;
+  return isStalled(progress) ? 'unanswered' : null;
 }
+
+/** Whether the member has acknowledged nothing for longer than the cluster's timing and disks explain. */
+export const isStalled = (progress: ProgressView | null | undefined): boolean =>
+  (progress?.stalledMs ?? 0) > (progress?.stalledMsMax ?? acknowledgedMsMax);
 
 /** A new leader assumes for a second that its members live. Until a member has answered, nothing proves that. */
 export const isUnheard = (progress: ProgressView | null | undefined): boolean =>

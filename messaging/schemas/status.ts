@@ -29,8 +29,10 @@ export const progressSchema = z.object({
   active: z.boolean(),
   /** The member's disk is full, so it stores no new commands. Absent: the leader's version does not report this. */
   full: z.boolean().optional(),
-  /** Milliseconds since the member last acknowledged entries, or had them all; above 2,000 it is reported. */
+  /** Milliseconds since the member last acknowledged entries, or had them all. */
   stalledMs: z.number().optional(),
+  /** The highest `stalledMs` that is normal with the timing and the disks of this cluster. Absent: 2,500. */
+  stalledMsMax: z.number().optional(),
 });
 export type ProgressView = z.infer<typeof progressSchema>;
 
@@ -149,6 +151,8 @@ export const nodeStatusSchema = z.object({
       hasQuorum: z.boolean(),
       /** Leader only: milliseconds for which entries have waited without any commit. */
       stalledMs: z.number().optional(),
+      /** Leader only: the `stalledMs` from which writes count as failing, given the timing and the disks. Absent: 1,000. */
+      stalledMsMax: z.number().optional(),
     })
     .nullable(),
   members: z.array(memberSchema),
@@ -166,6 +170,8 @@ export const nodeStatusSchema = z.object({
     commitP99Ms: z.number().nullable(),
     syncP50Ms: z.number().nullable(),
     syncP99Ms: z.number().nullable(),
+    /** The slowest of the last three syncs, or the one under way; absent if that is below 100 ms. */
+    slowSyncMs: z.number().optional(),
   }),
   storage: z
     .object({ raftBytes: z.number(), modelBytes: z.number(), entities: z.record(z.string(), z.int()) })
@@ -176,6 +182,8 @@ export const nodeStatusSchema = z.object({
   backup: backupStatusSchema.nullable().default(null),
   /** Protections that the connection to NATS lacks although it leaves this machine; possible only with --insecure. */
   insecure: z.array(z.string()).default([]),
+  /** Why this leader or standalone controller takes no writes now; absent if it knows of no reason. */
+  writesRefused: z.object({ code: z.string(), message: z.string(), remedy: z.string() }).optional(),
   operation: z.string().nullable(),
   alarms: z.array(alarmSchema),
   /** Names of settings that were given but have no effect, such as `bootstrap`. */

@@ -82,6 +82,7 @@ export class Applier {
     this.#compaction = new Compaction({
       ...{ storage, policy: options.compaction, compacted, failed },
       applied: () => this.#told,
+      followers: () => options.core().status().progress,
       modelFellBack: () => options.attempt(() => this.#noticeFallBack()),
     });
   }
@@ -175,7 +176,7 @@ export class Applier {
       this.#options.core().applied(last.index);
     }
     if (news.length > 0) this.#options.applied(news);
-    if (!this.#fullDisk.isModelFull) this.#compaction.compactWhenDue();
+    if (!this.#fullDisk.isModelFull) this.#compaction.compactWhenDue(entries);
     this.#watchers.reached(last.index);
   }
 

@@ -4,7 +4,7 @@
  *
  * One turn of the loop takes all input that has arrived, sends the messages that may go before a write, stores everything in
  * one transaction, sends the answers that this write allows, and applies committed entries. Only the disk can make a turn
- * wait. `node/raft/index.ts` is the contract for this order.
+ * wait; once it is slow, turns go on during a sync (`BackgroundWrites`). `node/raft/index.ts` is the contract for this order.
  */
 import { QuorateError } from '../../messaging/errors.js';
 import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
@@ -27,8 +27,10 @@ import { Applier } from './applier.js';
 import { Callers } from './callers/index.js';
 import { asError } from './callers/refusals.js';
 import type { Clock, Scheduler } from './clock.js';
+import { BackgroundWrites } from './disk/background-writes.js';
 import type { CompactionPolicy } from './disk/compaction.js';
 import { FullDisk, isStorageFull, writeWhenRoom } from './disk/full-disk.js';
+import { SyncWatch } from './disk/sync-watch.js';
 import { LatencyWindow } from './latency.js';
 import type {
   AppliedEntry,
@@ -40,7 +42,7 @@ import type {
 } from './replica.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
 import { StalledWrites } from './stalled-writes.js';
-import { defaultTiming, type MemberTiming } from './timing.js';
+import { defaultTiming, electionBackoffMsMax, type MemberTiming, proofEveryMs, syncTicksOf } from './timing.js';
 import type { Transport } from './transport/index.js';
 
 export type { AppliedEntry, ProposalCallback, ProposalOutcome, ReadCallback } from './replica.js';
@@ -67,6 +69,8 @@ export interface MemberOptions {
   readonly timing?: MemberTiming;
   readonly compaction?: CompactionPolicy;
   readonly limits?: Partial<RaftLimits>;
+  /** For the simulator, whose writes take no time by the member's clock. */
+  readonly alwaysSyncsInBackground?: boolean;
   /** Protocol versions that this controller understands; default: those of this build. */
   readonly protocol?: VersionRange;
 }
@@ -98,6 +102,10 @@ export class Member implements Replica {
   };
   readonly #options: MemberOptions;
   readonly #fullDisk: FullDisk;
+  readonly #syncWatch: SyncWatch;
+  readonly #background: BackgroundWrites;
+  /** Duration of a sync on the slowest of the other voters. */
+  #othersSyncMs = 0;
   readonly #applier: Applier;
   readonly #callers: Callers;
   #turnScheduled = false;
@@ -125,6 +133,19 @@ export class Member implements Replica {
       changed: (full) => this.#onFullDisk(full),
       failedAgain: (number) => this.#guard(() => this.#handOverWhenFull(number)),
       failed: (error) => this.#fail(error),
+    });
+    this.#syncWatch = new SyncWatch({
+      clock: options.clock,
+      probe: storage.raft.background?.probe,
+      changed: (isSlow, syncMs) => options.listener.diskSlow?.(isSlow, syncMs),
+      failed: (error) => this.#fail(error),
+    });
+    this.#background = new BackgroundWrites({
+      write: (ready) => this.#persistInBackground(ready),
+      durable: (ready) => this.#acknowledge(ready),
+      refused: (ready, error) => (isStorageFull(error) ? this.#fullDisk.hold(ready) : this.#fail(error)),
+      failed: (error) => this.#fail(error),
+      guard: (work) => this.#guard(work),
     });
     this.#applier = new Applier({
       ...options,
@@ -159,6 +180,8 @@ export class Member implements Replica {
       limits: {
         heartbeatTicks: timing.heartbeatTicks,
         electionTimeoutTicks: timing.electionTimeoutTicks,
+        electionBackoffTicksMax: Math.ceil(electionBackoffMsMax / timing.tickMs),
+        proofTicksMax: Math.ceil(proofEveryMs / timing.tickMs),
         commitNoticeTicks: 1,
         ...options.limits,
       },
@@ -172,7 +195,7 @@ export class Member implements Replica {
       if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
       this.#guard(() => this.core.step(message));
     });
-    const stopTicking = clock.every(timing.tickMs, () => this.#guard(() => this.core.tick()));
+    const stopTicking = clock.every(timing.tickMs, () => this.#guard(() => this.#tick(timing.tickMs)));
     const stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
     this.#stopTicking = () => {
       stopTicking();
@@ -180,13 +203,18 @@ export class Member implements Replica {
     };
     this.#stalledWrites = new StalledWrites({
       ...{ clock, tickMs: timing.tickMs, electionTimeoutTicks: timing.electionTimeoutTicks },
-      status: () => this.core.status(),
+      status: () => this.status(),
       renew: () => transport.renew?.(),
       yieldTo: (id) => this.#guard(() => this.core.yieldTo(id)),
       changed: (stalled) => this.#options.listener.writesStalled?.(stalled),
       refuseWaiting: () => this.#callers.refuseWaiting(),
     });
     this.#wake();
+  }
+
+  #tick(tickMs: number): void {
+    this.core.setSyncTicks(syncTicksOf(Math.max(this.slowSyncMs, this.#othersSyncMs), tickMs));
+    this.core.tick();
   }
 
   /** Stops at once; callers that still wait get the error `stopping`. */
@@ -196,6 +224,7 @@ export class Member implements Replica {
     this.#stopTicking?.();
     this.#stalledWrites?.stop();
     this.#fullDisk.stop();
+    this.#syncWatch.stop();
     this.#applier.stop();
     this.#options.snapshots.cancel();
     this.#callers.stop();
@@ -220,7 +249,20 @@ export class Member implements Replica {
   }
 
   status(): RaftStatus {
-    return this.core.status();
+    const status = this.core.status();
+    if (status.role !== 'leader' || !this.#background.isBusy) return status;
+    // Followers may commit without the leader's disk, but the leader answers no write before its own sync has returned.
+    const syncingTicks = Math.floor(this.#syncWatch.runningMs / (this.#options.timing ?? defaultTiming).tickMs);
+    return { ...status, stalledTicks: Math.max(status.stalledTicks, syncingTicks) };
+  }
+
+  get slowSyncMs(): number {
+    return this.#syncWatch.syncMs;
+  }
+
+  /** Tells how long a sync takes on the slowest of the other voters; 0 if all are fast. */
+  setOthersSyncMs(syncMs: number): void {
+    this.#othersSyncMs = syncMs;
   }
 
   progressOf(id: NodeId): ProgressView | undefined {
@@ -307,13 +349,27 @@ export class Member implements Replica {
       return;
     }
     if (ready.leadership !== undefined) this.#onLeadership(ready.leadership);
-    if (this.#fullDisk.isLogFull) return this.#goOnWithoutDisk(ready);
+    this.#handle(ready);
+  }
+
+  #handle(ready: Ready): void {
+    if (this.#fullDisk.isLogFull) return this.#goOnWithoutDisk(ready, () => this.#fullDisk.hold(ready));
+    const { isBusy } = this.#background;
+    if (isBusy && ready.snapshot !== undefined) return this.#background.whenIdle(() => this.#handle(ready));
+    if (isBusy || this.#beginsInBackground(ready))
+      return this.#goOnWithoutDisk(ready, () => this.#background.add(ready));
     if (!ready.mustSync && ready.snapshot === undefined) return this.#finishUnsynced(ready);
     // Send before the write to disk, so that followers write at the same time as this member.
     this.#send(ready.messages);
     this.#then(() => {
       this.#store(ready);
     });
+  }
+
+  #beginsInBackground({ mustSync, snapshot }: Ready): boolean {
+    const { storage, alwaysSyncsInBackground = false } = this.#options;
+    if (!mustSync || snapshot !== undefined || storage.raft.background === undefined) return false;
+    return alwaysSyncsInBackground || this.#syncWatch.prefersBackground;
   }
 
   #store(ready: Ready): void {
@@ -344,10 +400,14 @@ export class Member implements Replica {
     this.#takeReady();
   }
 
+  #acknowledge(durable: Ready): void {
+    this.core.persisted(durable);
+    this.#send(durable.messagesAfterPersist);
+  }
+
   /** Goes on with a Ready whose contents are durable. */
   #finish(ready: Ready): void {
-    this.core.persisted(ready);
-    this.#send(ready.messagesAfterPersist);
+    this.#acknowledge(ready);
     this.#then(() => {
       this.#applier.apply(ready);
       this.#settle(ready);
@@ -355,7 +415,7 @@ export class Member implements Replica {
     });
   }
 
-  // ---------------------------------------------------------------------------------------------------------- a full disk
+  // -------------------------------------------------------------------------------------------------- a full or slow disk
 
   /**
    * The Ready could not be stored, so none of the promises in it are sent. Entries committed earlier are durable, so apply
@@ -368,15 +428,16 @@ export class Member implements Replica {
     this.#takeReady();
   }
 
-  /** With a full disk, heartbeats and reads go on, because they promise nothing about storage. */
-  #goOnWithoutDisk(ready: Ready): void {
+  /** Heartbeats and reads go on, because they promise nothing about storage. `storeLater` takes the rest of the Ready. */
+  #goOnWithoutDisk(ready: Ready, storeLater: () => void): void {
     this.#send(ready.messages);
     const wantsDisk =
       ready.hardState !== undefined ||
       ready.entries.length > 0 ||
       ready.snapshot !== undefined ||
-      ready.debt !== undefined;
-    if (wantsDisk || ready.messagesAfterPersist.length > 0) this.#fullDisk.hold(ready);
+      ready.debt !== undefined ||
+      ready.pasts !== undefined;
+    if (wantsDisk || ready.messagesAfterPersist.length > 0) storeLater();
     this.#applier.apply(ready);
     this.#settle(ready);
     this.#takeReady();
@@ -385,8 +446,7 @@ export class Member implements Replica {
   async #storeHeld(held: Ready): Promise<void> {
     if (held.snapshot === undefined) this.#persist(held);
     else await this.#applier.install(held, held.snapshot.index);
-    this.core.persisted(held);
-    this.#send(held.messagesAfterPersist);
+    this.#acknowledge(held);
   }
 
   #onFullDisk(full: boolean): void {
@@ -435,8 +495,19 @@ export class Member implements Replica {
     const began = clock.monotonicMs();
     storage.raft.persist({ entries, hardState, debt, pasts });
     if (!ready.mustSync) return;
+    const durationMs = clock.monotonicMs() - began;
+    this.#syncWatch.note(durationMs);
+    this.#countSync(durationMs);
+  }
+
+  #persistInBackground({ entries, hardState, debt, pasts }: Ready): Promise<void> | undefined {
+    const sync = this.#options.storage.raft.background?.persist({ entries, hardState, debt, pasts });
+    return sync && this.#syncWatch.measure(sync).then((durationMs) => this.#countSync(durationMs));
+  }
+
+  #countSync(durationMs: number): void {
     this.counters.syncs += 1;
-    this.syncLatency.add(clock.monotonicMs() - began, clock.monotonicMs());
+    this.syncLatency.add(durationMs, this.#options.clock.monotonicMs());
   }
 
   #onApplied(entries: readonly AppliedEntry[]): void {

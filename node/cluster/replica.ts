@@ -18,6 +18,8 @@ export interface ReplicaListener {
   leadership(leadership: Leadership): void;
   /** Called when the disk is full (writes are refused, reads go on), or has room again. */
   storageFull?(full: boolean): void;
+  /** Called when the syncs of the disk have become slow, or are fast again. */
+  diskSlow?(isSlow: boolean, syncMs: number): void;
   /** Called on a leader when its entries wait without being committed although followers are heard, or when commits go on. */
   writesStalled?(stalled: boolean): void;
   /** The replica has stopped: the disk failed, or an invariant is broken. It sends and stores nothing after this. */
@@ -35,6 +37,8 @@ export interface Replica {
   readonly appliedIndex: Index;
   readonly commitLatency: LatencyWindow;
   readonly syncLatency: LatencyWindow;
+  /** Duration of the slowest recent sync, finished or not; 0 if all were fast. */
+  readonly slowSyncMs: number;
   readonly counters: Readonly<Record<string, number>>;
   /** Lengths of the queues now. */
   readonly queues: ReplicaQueues;
@@ -112,6 +116,9 @@ export class CurrentReplica implements Replica {
   }
   get syncLatency(): LatencyWindow {
     return this.#current.syncLatency;
+  }
+  get slowSyncMs(): number {
+    return this.#current.slowSyncMs;
   }
   get counters(): Readonly<Record<string, number>> {
     return this.#current.counters;

@@ -103,7 +103,7 @@ export class RestoreSwitch {
     const { storage } = this.#hooks;
     const { entry, command, meta, abort } = work;
     while (!abort.signal.aborted) {
-      if (this.#hooks.isLogFull()) {
+      if (!this.#isStoredAsCommitted(entry.index)) {
         await this.#sleep(askAgainMs, abort.signal);
         continue;
       }
@@ -118,8 +118,14 @@ export class RestoreSwitch {
     return undefined;
   }
 
+  /** While the disk is full or slow, storage may know an older commit index than the one applied. */
+  #isStoredAsCommitted(index: Index): boolean {
+    const { storage, isLogFull } = this.#hooks;
+    return !isLogFull() && storage.raft.hardState().commit >= index;
+  }
+
   async #adoptFromOthers(indexMin: Index, sha256: string, signal: AbortSignal): Promise<Index | undefined> {
-    const { storage, snapshots, others, offer, committed, isLogFull } = this.#hooks;
+    const { storage, snapshots, others, offer, committed } = this.#hooks;
     for (const other of others()) {
       const staged = signal.aborted ? undefined : await snapshots.fetchFrom(other, indexMin);
       if (staged === undefined) continue;
@@ -129,7 +135,7 @@ export class RestoreSwitch {
       // while the disk is full.
       while (!signal.aborted) {
         if (offer(staged)) return undefined;
-        if (committed() >= index && !isLogFull()) break;
+        if (committed() >= index && this.#isStoredAsCommitted(index)) break;
         await this.#sleep(pollMs, signal);
       }
       if (signal.aborted) {

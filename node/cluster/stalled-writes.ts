@@ -5,6 +5,7 @@
  */
 import type { NodeId, RaftStatus } from '../raft/index.js';
 import type { Clock } from './clock.js';
+import { syncAllowanceMsOf } from './timing.js';
 
 export interface StalledWritesHooks {
   readonly clock: Clock;
@@ -52,7 +53,8 @@ export class StalledWrites {
     const { clock, tickMs, electionTimeoutTicks, status, renew, yieldTo, refuseWaiting } = this.#hooks;
     const raft = status();
     const stalledMs = raft.stalledTicks * tickMs;
-    const slackMs = Math.max(0, periodsMin * electionTimeoutTicks * tickMs - sayAfterMs);
+    const slackMs =
+      Math.max(0, periodsMin * electionTimeoutTicks * tickMs - sayAfterMs) + syncAllowanceMsOf(raft, tickMs);
     const nowMs = clock.monotonicMs();
     this.#tell(stalledMs >= sayAfterMs + slackMs);
     if (stalledMs === 0) {

@@ -10,6 +10,7 @@ import { applyBatch } from '../model/index.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId } from '../raft/index.js';
 import type { SelfDurableModelStore } from '../storage/index.js';
 import type { Clock, Scheduler } from './clock.js';
+import { SyncWatch } from './disk/sync-watch.js';
 import { LatencyWindow } from './latency.js';
 import {
   type AppliedEntry,
@@ -28,6 +29,8 @@ export interface StandaloneOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly listener: ReplicaListener;
+  /** Measures the disk while it is slow and nothing is written. */
+  readonly probeDisk?: (() => Promise<void>) | undefined;
 }
 
 /** Commands that wait for their turn; more are refused as `overloaded`. */
@@ -49,6 +52,7 @@ export class Standalone implements Replica {
   readonly counters = { proposals: 0, committed: 0, turns: 0, syncs: 0, reads: 0 };
   readonly #options: StandaloneOptions;
   readonly #watchers = new IndexWatchers();
+  readonly #syncWatch: SyncWatch;
   #waiting: Waiting[] = [];
   #turnScheduled = false;
   #stopped = false;
@@ -59,6 +63,16 @@ export class Standalone implements Replica {
     if (indexType !== 'legacy')
       throw new QuorateError('ambiguous-state', 'A controller serves alone only with a model of its own.');
     this.#options = options;
+    this.#syncWatch = new SyncWatch({
+      clock: options.clock,
+      probe: options.probeDisk,
+      changed: (isSlow, syncMs) => options.listener.diskSlow?.(isSlow, syncMs),
+      failed: (error) => this.#failed([], error),
+    });
+  }
+
+  get slowSyncMs(): number {
+    return this.#syncWatch.syncMs;
   }
 
   start(): void {
@@ -74,6 +88,7 @@ export class Standalone implements Replica {
 
   #end(): void {
     this.#stopped = true;
+    this.#syncWatch.stop();
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const { callback } of waiting) callback({ ok: false, error: new QuorateError('stopping') });
@@ -172,7 +187,9 @@ export class Standalone implements Replica {
     this.#setDiskFull(false);
     this.counters.syncs += 1;
     this.counters.committed += entries.length;
-    this.syncLatency.add(clock.monotonicMs() - began, clock.monotonicMs());
+    const durationMs = clock.monotonicMs() - began;
+    this.syncLatency.add(durationMs, clock.monotonicMs());
+    this.#syncWatch.note(durationMs);
     return outcomes.map((outcome) => ({ index: outcome.index, term: this.#meta().term, outcome }));
   }
 

@@ -5,11 +5,16 @@ import { beginTerm } from './replication.js';
 import type { MemberState } from './state.js';
 import type { Index, NodeId, PreVote, PreVoteReply, Role, Term, Vote, VoteReply } from './types.js';
 
+/** An election waits for the candidate's sync, for a sync that the voter has begun before, and for the sync of the vote. */
+const syncsPerElection = 3;
+/** A split vote is repeated at the usual pace; from the third term without a leader on, the wait doubles. */
+const termsBeforeBackoff = 2;
+
 /** Advances the election timer of a follower or candidate. */
 export function tickElection(s: MemberState): void {
   s.electionElapsed++;
   if (s.electionElapsed === s.limits.electionTimeoutTicks) answerHeldPreVote(s);
-  if (s.electionElapsed < s.electionTimeout) return;
+  if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s)) return;
   s.electionElapsed = 0;
   if (s.electable) campaign(s);
   else if (s.role === 'follower') {
@@ -17,6 +22,19 @@ export function tickElection(s: MemberState): void {
     s.setLeader(undefined);
     askPasts(s);
   }
+}
+
+/**
+ * Additional time for an election that is under way. Without it, a member would begin the next term before slow disks have
+ * stored the votes of this one, and no election would ever end. The backoff covers delays that nobody has reported. Before an
+ * election, a member with a negative priority lets the others begin.
+ */
+function extraElectionTicks(s: MemberState): number {
+  const { awaitsElection, leaderlessTerms, syncTicks, limits } = s;
+  if (!awaitsElection) return (s.priorities.get(s.id) ?? 0) < 0 ? limits.electionTimeoutTicks : 0;
+  const doublings = leaderlessTerms - termsBeforeBackoff;
+  const backoffTicks = doublings > 0 ? limits.electionTimeoutTicks * 2 ** doublings : 0;
+  return Math.max(syncsPerElection * syncTicks, Math.min(backoffTicks, limits.electionBackoffTicksMax));
 }
 
 /** Begins with a pre-vote, so that a member that was cut off does not disturb a working cluster. */
@@ -126,6 +144,7 @@ export function handleVote(s: MemberState, message: Vote): void {
   const granted = free && holdsAllPromised(s, message);
   if (granted) {
     s.vote = message.from;
+    s.awaitsElection = s.leader === undefined;
     s.electionElapsed = 0;
   }
   learnCommit(s, message);

@@ -35,6 +35,8 @@ export class Progress {
   full = false;
   /** Ticks since its acknowledgements last moved, or covered the whole log. */
   stalledTicks = 0;
+  /** Whether the member was offered a snapshot, and has not reached the commit index since. */
+  isCatchingUp = false;
   /** Set while the member is doubtful in this life: the entry that it must hold, which is committed without its help. */
   mending: { readonly life: number; readonly index: Index } | undefined;
   /** The last round of reads that it has confirmed. */
@@ -70,6 +72,7 @@ export class Progress {
   becomeSnapshot(index: Index): void {
     this.#enter('snapshot', this.next);
     this.pendingSnapshot = index;
+    this.isCatchingUp = true;
   }
 
   /** An append up to `last` was sent. */
@@ -135,6 +138,7 @@ export class Progress {
       pendingSnapshot: this.pendingSnapshot,
       full: this.full,
       stalledTicks: this.stalledTicks,
+      isCatchingUp: this.isCatchingUp,
     };
   }
 

@@ -190,6 +190,10 @@ export class Raft implements RaftCore {
     this.#state.priorities = priorities;
   }
 
+  setSyncTicks(ticks: number): void {
+    this.#state.syncTicks = ticks;
+  }
+
   get debt(): LogDebt | undefined {
     return this.#state.debt;
   }

@@ -146,6 +146,7 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
   if (message.index > s.log.lastIndex) return;
   const news = progress.acknowledge(message.index);
   if (news || progress.match === s.log.lastIndex) progress.stalledTicks = 0;
+  if (progress.match >= s.log.commit) progress.isCatchingUp = false;
   switch (progress.state) {
     case 'probe':
       progress.becomeReplicate();
@@ -173,7 +174,8 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
   progress.full = message.full === true;
   // Heartbeats use another connection than entries, so a follower without new entries to acknowledge is tested from time to
   // time.
-  const isProofDue = progress.stalledTicks >= proofPeriods * s.limits.electionTimeoutTicks;
+  const proofTicks = Math.min(proofPeriods * s.limits.electionTimeoutTicks, s.limits.proofTicksMax);
+  const isProofDue = progress.stalledTicks >= proofTicks;
   if (progress.state === 'probe') lead.replicationDue = true;
   // The member is alive and lacks entries: an append or its answer may be lost, so ask again.
   else if (progress.state === 'replicate' && (isProofDue || progress.match < s.log.lastIndex))

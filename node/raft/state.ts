@@ -83,6 +83,8 @@ export interface Outbox {
 export const defaultLimits: RaftLimits = {
   heartbeatTicks: 5,
   electionTimeoutTicks: 15,
+  electionBackoffTicksMax: 0,
+  proofTicksMax: Number.MAX_SAFE_INTEGER,
   commitNoticeTicks: 0,
   appendBytesMax: 256 * 1024,
   inflightMessagesMax: 256,
@@ -134,6 +136,12 @@ export class MemberState {
 
   electionElapsed = 0;
   electionTimeout = 0;
+  /** Number of terms that this member has entered since it last knew a leader. */
+  leaderlessTerms = 0;
+  /** Whether an election is under way whose outcome this member waits for. */
+  awaitsElection = false;
+  /** Duration of a sync on the slowest member. */
+  syncTicks = 0;
   /** A pre-vote that arrived during the leader's lease. It is answered if the lease ends without a message from the leader. */
   heldPreVote: PreVote | undefined;
   /** Counts every tick. */
@@ -271,6 +279,7 @@ export class MemberState {
     invariant(this.role !== 'leader', 'a leader does not campaign');
     this.#enterTerm(this.term);
     this.role = 'preCandidate';
+    this.awaitsElection = false;
     this.#follow(undefined);
   }
 
@@ -323,6 +332,8 @@ export class MemberState {
     if (term !== this.term) {
       this.term = term;
       this.vote = '';
+      this.leaderlessTerms += 1;
+      this.awaitsElection = true;
       this.#withdrawAcknowledgements();
     }
     this.selfVote = undefined;
@@ -353,6 +364,10 @@ export class MemberState {
 
   /** An earlier leader will hardly answer the requests forwarded to it. */
   setLeader(leader: NodeId | undefined): void {
+    if (leader !== undefined) {
+      this.leaderlessTerms = 0;
+      this.awaitsElection = false;
+    }
     if (this.leader === leader) return;
     this.leader = leader;
     const lost = this.forwarded.abandon();
@@ -383,7 +398,7 @@ function promises(message: Message): boolean {
 
 function checkLimits(limits: RaftLimits): void {
   for (const [name, value] of Object.entries(limits)) {
-    const valueMin = name === 'commitNoticeTicks' ? 0 : 1;
+    const valueMin = name === 'commitNoticeTicks' || name === 'electionBackoffTicksMax' ? 0 : 1;
     invariant(
       Number.isSafeInteger(value) && value >= valueMin,
       `${name} must be a whole number of at least ${valueMin}`,

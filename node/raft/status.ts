@@ -5,7 +5,8 @@ import type { MemberState } from './state.js';
 import type { ProgressView, RaftStatus } from './types.js';
 
 export function statusOf(s: MemberState): RaftStatus {
-  const { log, lead } = s;
+  const { log, lead, syncTicks } = s;
+  const { heartbeatTicks, electionTimeoutTicks } = s.limits;
   return {
     id: s.id,
     role: s.role,
@@ -24,6 +25,8 @@ export function statusOf(s: MemberState): RaftStatus {
     transferTarget: lead?.transfer?.target,
     uncommittedBytes: lead?.uncommittedBytes ?? 0,
     stalledTicks: lead?.stalledTicks ?? 0,
+    leaderSilentTicks: lead ? 0 : s.electionElapsed,
+    timing: { heartbeatTicks, electionTimeoutTicks, syncTicks },
     quorumHasRoom: lead === undefined || quorumHasRoom(s, lead),
     progress: lead ? progressOf(s) : [],
   };

@@ -60,13 +60,13 @@ export function giveUpTransfer(lead: LeaderState): void {
 }
 
 /**
- * Advances by one tick. A transfer that takes longer than an election timeout is given up, and the leader accepts proposals
- * again.
+ * Advances by one tick. A transfer that takes longer than an election timeout, plus the two syncs in which a slow target
+ * catches up, is given up, and the leader accepts proposals again.
  */
 export function tickTransfer(s: MemberState, lead: LeaderState): void {
   if (!lead.transfer) return;
   lead.transfer.ticks++;
-  if (lead.transfer.ticks >= s.limits.electionTimeoutTicks) giveUpTransfer(lead);
+  if (lead.transfer.ticks >= s.limits.electionTimeoutTicks + 2 * s.syncTicks) giveUpTransfer(lead);
 }
 
 /**

@@ -406,6 +406,8 @@ export interface ProgressView {
   readonly full: boolean;
   /** Ticks since the member's acknowledgements last moved, or covered the whole log. */
   readonly stalledTicks: number;
+  /** Whether the member was offered a snapshot, and has not reached the commit index since. */
+  readonly isCatchingUp: boolean;
 }
 
 export interface RaftStatus {
@@ -431,6 +433,10 @@ export interface RaftStatus {
   readonly uncommittedBytes: number;
   /** Leader only: ticks for which entries have waited while nothing was committed. */
   readonly stalledTicks: number;
+  /** Ticks since the last message from the leader; meaningful only on a follower that knows one. */
+  readonly leaderSilentTicks: number;
+  /** The configured intervals, and the duration of a slow sync; see `setSyncTicks`. */
+  readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & { readonly syncTicks: number };
   /** Leader only: whether the voters that take new commands are a quorum. */
   readonly quorumHasRoom: boolean;
   /** Leader only; sorted by id, including the leader itself. */
@@ -488,6 +494,10 @@ export interface RaftLimits {
   readonly heartbeatTicks: number;
   /** Without a leader, an election starts after this many ticks up to (not including) twice as many. */
   readonly electionTimeoutTicks: number;
+  /** Bound on the additional wait after several terms in a row without a leader; 0: elections do not back off. */
+  readonly electionBackoffTicksMax: number;
+  /** An idle follower is asked for an acknowledgement after five election timeouts, or after this time if that is shorter. */
+  readonly proofTicksMax: number;
   /**
    * Ticks between two notices of a new commit index to a follower; 0: at once. More ticks save a message for each commit, and
    * let followers apply in batches. Forwarded proposals and changes of membership never wait.
@@ -542,6 +552,11 @@ export interface RaftCore {
    */
   installSnapshot(meta: SnapshotMeta): boolean;
   setPriorities(priorities: ReadonlyMap<NodeId, number>): void;
+  /**
+   * Reports how long a sync takes on the slowest member; 0 while all are fast. Elections and transfers of leadership wait for
+   * syncs, so they get this much more time. The timeout that detects a dead leader stays the same.
+   */
+  setSyncTicks(ticks: number): void;
   /** Reports whether the disk has room; see {@link Writable}. */
   setWritable(writable: Writable): void;
   /** The debt of this member; see `LogDebt`. */

@@ -62,6 +62,16 @@ export interface PersistBatch {
   readonly hardState?: HardState;
 }
 
+export interface BackgroundSync {
+  /**
+   * Stores the batch like `RaftStore.persist`, and throws the same errors. The batch is durable only when the promise resolves;
+   * undefined means that nothing had to be written. After a rejection, the contents of the disk are unknown.
+   */
+  persist(batch: PersistBatch): Promise<void> | undefined;
+  /** Writes and syncs one page without changing any data, so that the caller can measure the disk. */
+  probe(): Promise<void>;
+}
+
 /** The log, the hard state, and the member's record about itself. */
 export interface RaftStore extends LogStore {
   /** The log begins after this point. All zero, without a timeline, in a directory that has never had a snapshot. */
@@ -89,6 +99,8 @@ export interface RaftStore extends LogStore {
    * failure of the disk: the member must then stop, because the contents of the disk are unknown.
    */
   persist(batch: PersistBatch): void;
+  /** Syncs outside the main thread, for slow disks; absent in a store that cannot do that. */
+  readonly background?: BackgroundSync;
   /** Durable when it returns. Refused with `wrong-cluster` or `wrong-node` where another identity is there already. */
   setIdentity(identity: Identity): void;
   /** Durable when it returns. `removedMark` reports the mark even if this throws `storage-full`. */

@@ -9,10 +9,11 @@ interface Stall {
   readonly quorumHasRoom?: boolean;
   /** Followers that answer heartbeats. */
   readonly heard?: readonly string[];
+  readonly syncTicks?: number;
 }
 
 /** Lets writes of the leader n1 stall for three seconds, and returns when it first took each step. */
-function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'] }: Stall): Record<string, number> {
+function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0 }: Stall): Record<string, number> {
   const steps: Record<string, number> = {};
   let nowMs = 0;
   let look = (): void => undefined;
@@ -30,7 +31,13 @@ function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'] }: Stall): Rec
   };
   const voters = ['n1', 'n2', 'n3'];
   const progress = voters.map((id) => ({ id, full: false, match: 1, silentTicks: heard.includes(id) ? 0 : 1_000 }));
-  const leader = { id: 'n1', configuration: initialConfiguration(voters), progress, quorumHasRoom };
+  const leader = {
+    id: 'n1',
+    configuration: initialConfiguration(voters),
+    progress,
+    quorumHasRoom,
+    timing: { syncTicks },
+  };
   const watch = new StalledWrites({
     ...{ ...defaultTiming, clock },
     status: () => ({ ...leader, stalledTicks: nowMs / defaultTiming.tickMs }) as unknown as RaftStatus,
@@ -46,6 +53,10 @@ function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'] }: Stall): Rec
 
 test('a stalled leader renews its connection, reports the stall, and lets the others lead in turn', (t) => {
   t.deepEqual(stepsDuring({}), { renew: 700, report: 1_000, 'yield to n2': 1_500, 'yield to n3': 2_500 });
+});
+
+test('on slow disks, each step waits for two more syncs', (t) => {
+  t.deepEqual(stepsDuring({ syncTicks: 50 }), { renew: 1_700, report: 2_000, 'yield to n2': 2_500 });
 });
 
 test('a stalled leader stays if the others are no quorum without it', (t) => {

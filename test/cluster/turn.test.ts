@@ -1,11 +1,12 @@
 /** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
 import test from 'ava';
+import { Compaction, heldBytesMin } from '../../node/cluster/disk/compaction.js';
 import { Member } from '../../node/cluster/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../node/cluster/snapshot-transfer.js';
 import type { PeerVerb, Transport } from '../../node/cluster/transport/index.js';
 import { encodeCommand } from '../../node/model/index.js';
 import { initialConfiguration, type Message, type NodeId } from '../../node/raft/index.js';
-import type { Storage } from '../../node/storage/index.js';
+import type { BackgroundSync, Storage } from '../../node/storage/index.js';
 import { openQuietDisk } from '../simulator/quiet-disk.js';
 import { create } from './members.js';
 
@@ -21,6 +22,12 @@ class Cluster {
     { readonly member: Member; readonly storage: Storage; readonly tick: () => void }
   >();
   readonly away = new Set<NodeId>();
+  /** Members whose syncs take 50 ms, and so move to the background. */
+  readonly slow = new Set<NodeId>();
+  /** Background syncs that have not returned; calling one ends it. */
+  readonly syncs: (() => void)[] = [];
+  /** Chunks of snapshots are answered when this resolves. */
+  link: Promise<void> = Promise.resolve();
   readonly #receivers = new Map<NodeId, (message: Message) => void>();
   readonly #servers = new Map<NodeId, SnapshotServer>();
   readonly #turns: (() => void)[] = [];
@@ -44,14 +51,28 @@ class Cluster {
 
   async #add(id: NodeId, voters: readonly NodeId[]): Promise<void> {
     const identity = { clusterName: 'c', clusterId: 'id', nodeId: id };
-    const { storage } = openQuietDisk(id, { persisted: () => void this.done.push(`${id} writes`) });
+    let nowMs = 0;
+    const { storage } = openQuietDisk(id, {
+      persisted: () => {
+        this.done.push(`${id} writes`);
+        if (this.slow.has(id)) nowMs += 50;
+      },
+    });
+    const background: BackgroundSync = {
+      persist: (batch) => {
+        storage.raft.persist(batch);
+        return batch.entries?.length === 0 ? undefined : new Promise((resolve) => this.syncs.push(resolve));
+      },
+      probe: () => Promise.resolve(),
+    };
+    Object.assign(storage.raft, { background });
     await storage.initialise({
       ...{ identity, timeline: { id: 'timeline', epoch: 1 }, hardState: { term: 1, vote: '', commit: 1 } },
       snapshot: { index: 1, term: 1, configuration: initialConfiguration(voters) },
     });
     const ticks: (() => void)[] = [];
     const clock = {
-      ...{ now: () => 0, monotonicMs: () => 0 },
+      ...{ now: () => 0, monotonicMs: () => nowMs },
       after: (_: number, call: () => void) => {
         const immediate = setImmediate(call);
         return () => clearImmediate(immediate);
@@ -91,6 +112,7 @@ class Cluster {
       request: async (to: NodeId, verb: PeerVerb, body) => {
         const server = this.#servers.get(to);
         if (server === undefined || this.away.has(id) || this.away.has(to)) throw new Error('nobody answers');
+        if (verb === 'snapshot.chunk') await this.link;
         return verb === 'snapshot.describe' ? server.describe(body) : server.chunk(id, body);
       },
     };
@@ -159,6 +181,79 @@ test('10.2.1 the leader writes while its followers write; a follower writes befo
   const sent = done.indexOf('a sends append of 1 to b');
   t.true(sent >= 0 && sent < done.indexOf('a writes'), done.join('\n'));
   t.true(done.indexOf('b writes') >= 0 && done.indexOf('b writes') < done.indexOf('b sends appendReply to a'));
+});
+
+test('during a slow sync a follower answers heartbeats, acknowledges nothing, and collects the next write', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  const leader = cluster.get('a').member;
+  cluster.slow.add('b');
+  await cluster.write(1);
+  await cluster.tick(1);
+  const before = leader.appliedIndex;
+  cluster.done.length = 0;
+  await cluster.write(3);
+  await cluster.tick(25);
+  t.true(cluster.done.includes('b sends heartbeatReply to a'));
+  t.false(cluster.done.includes('b sends appendReply to a'));
+  t.is(leader.core.role, 'leader');
+  for (const applied of [before + 1, before + 3]) {
+    t.is(cluster.syncs.length, 1);
+    cluster.syncs.pop()?.();
+    await cluster.settle();
+    t.is(leader.appliedIndex, applied);
+  }
+});
+
+test('a leader does not count its own entry before its slow sync has returned', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  const { core } = cluster.get('a').member;
+  cluster.slow.add('a');
+  await cluster.write(1);
+  const before = core.commit;
+  await cluster.write(1);
+  t.is(core.commit, before);
+  cluster.syncs.pop()?.();
+  await cluster.settle();
+  t.is(core.commit, before + 1);
+});
+
+test('a transfer that outlasts many compactions needs one snapshot, and compaction goes on after it', async (t) => {
+  const cluster = await Cluster.start(['a', 'b', 'c']);
+  const [leader, slow] = [cluster.get('a'), cluster.get('c')];
+  cluster.away.add('c');
+  await cluster.write(40);
+  const link = Promise.withResolvers<void>();
+  cluster.link = link.promise;
+  cluster.away.delete('c');
+  await cluster.tick(30);
+  await cluster.write(60);
+  link.resolve();
+  await cluster.tick(60);
+  t.is(slow.member.appliedIndex, leader.member.appliedIndex);
+  t.is(slow.member.counters.snapshotsInstalled, 1);
+  await cluster.write(2);
+  t.true(leader.member.appliedIndex - leader.storage.raft.firstIndex() < 15);
+});
+
+test('the log is kept for a follower only up to a bound', (t) => {
+  const compactsWith = (entryBytes: number): boolean => {
+    let isCompacted = false;
+    const compactLog = () => {
+      isCompacted = true;
+      return Promise.resolve(1);
+    };
+    new Compaction({
+      storage: { raft: { firstIndex: () => 1 }, model: { sizeBytes: () => 0 }, compactLog } as unknown as Storage,
+      policy: compaction,
+      applied: () => 1_006,
+      followers: () => [{ isCatchingUp: true, match: 0, full: false, silentTicks: 0 }],
+      compacted: () => undefined,
+      modelFellBack: () => undefined,
+      failed: () => undefined,
+    }).compactWhenDue([{ type: 'normal', term: 1, index: 1_006, data: new Uint8Array(entryBytes) }]);
+    return isCompacted;
+  };
+  t.deepEqual([compactsWith(heldBytesMin >> 11), compactsWith(heldBytesMin >> 9)], [false, true]);
 });
 
 test('compaction keeps a tail: who is a little behind goes on from the log, who is far behind gets a snapshot', async (t) => {

@@ -7,6 +7,7 @@ import { insecurityOf } from '../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { lagOf, membersOf } from '../../messaging/health/members.js';
 import type { NodeStatus, ProgressView } from '../../messaging/index.js';
+import { firstDisagreement } from '../support/agreement.js';
 import { blankStatus, freshState, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 
 /** A console that hears these statuses at one moment. */
@@ -27,6 +28,40 @@ test('a cluster of three that works is healthy, and the sentence says who leads 
   t.is(health.level, 'ok');
   t.deepEqual(health.reasons, []);
   t.is(health.failuresSurvived, 1);
+});
+
+test('a console that remembers an earlier cluster, or an earlier life, agrees with a fresh status', (t) => {
+  const oldLeader = statusOf('n9', { insecure: ['tls'], raft: { role: 'leader', term: 900, applied: 90_000 } });
+  const alone = statusOf('n1', { state: 'standalone', raft: null, sequence: 2 });
+  t.is(firstDisagreement([oldLeader, ...all, statusOf('n2', { state: 'stopping', sequence: 2 }), alone]), null);
+  const reborn = { ...blankStatus('n3'), incarnation: 1 };
+  const later = stateAfter(hearing(...all), tick(startAt + 5_000), { type: 'status', status: reborn });
+  t.is(later.nodes.get('n3')?.status.state, 'blank');
+});
+
+test('whenever writes are refused, the health says so and gives the reason', (t) => {
+  const refusing = (code: string) => ({ writesRefused: { code, message: `it is ${code}`, remedy: 'Wait.' } });
+  const alone = { state: 'standalone', raft: null } as const;
+  const cases: readonly (readonly [statuses: readonly NodeStatus[], sentence: RegExp, code: string])[] = [
+    [[statusOf('n1', refusing('paused')), ...all.slice(1)], /^WRITES PAUSED: it is paused$/, 'paused'],
+    [[statusOf('n1', refusing('storage-full')), ...all.slice(1)], /^NO WRITES: it is/, 'storage-full'],
+    [[statusOf('n1', { ...alone, ...refusing('storage-full') })], /^NO WRITES: it is/, 'storage-full'],
+    [[statusOf('n1', { state: 'damaged', raft: null })], /^NO WRITES: n1 is out of service/, 'damaged'],
+    [[blankStatus('n1')], /^NO CLUSTER/, 'no-cluster'],
+  ];
+  for (const [statuses, sentence, code] of cases) {
+    const health = judgeHealth(hearing(...statuses));
+    t.regex(health.sentence, sentence);
+    t.false(health.takesWrites, health.sentence);
+    t.is(health.reasons[0]?.code, code);
+  }
+  t.true(judgeHealth(hearing(statusOf('n1', alone))).takesWrites);
+});
+
+test('writes count as failing only after the time that the leader derives from its timing and disks', (t) => {
+  const takesWrites = (stalledMs: number) =>
+    judgeHealth(hearing(statusOf('n1', { raft: { stalledMs, stalledMsMax: 5_000 } }), ...all.slice(1))).takesWrites;
+  t.deepEqual([takesWrites(4_000), takesWrites(5_000)], [true, false]);
 });
 
 test('a cluster that others can listen to says so, in its reasons and in a sentence for every screen', (t) => {

@@ -3,9 +3,10 @@
  * is lost, done twice, or refused as old. (Where a process is killed at each step: migration-killed.test.ts.)
  */
 import test, { type ExecutionContext } from 'ava';
-import type { OperationView, QuorateError, RouterView } from '../../messaging/index.js';
+import type { NodeStatus, OperationView, QuorateError, RouterView } from '../../messaging/index.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { firstDisagreement } from '../support/agreement.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -18,6 +19,8 @@ const routers = ['r1'];
 const cluster = await startCluster({ standalone: true, routers: routers.length });
 for (const id of routers) await cluster.router(id).process?.waitForLog('"message":"live"');
 test.after.always(() => cluster.end());
+const recorded: NodeStatus[] = [];
+cluster.api.watchStatus((status) => recorded.push(status));
 
 /** Compares the acknowledged writes with the changes that each router applied. */
 async function nothingLost(t: ExecutionContext, load: Load): Promise<void> {
@@ -198,3 +201,11 @@ test.serial('routers that do not understand raft indexes are named, and left beh
   );
   await old.close();
 });
+
+test.serial(
+  'a console that has heard all these migrations agrees with a fresh status, whichever controllers end',
+  (t) => {
+    t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
+    t.is(firstDisagreement(recorded), null);
+  },
+);

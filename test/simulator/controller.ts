@@ -20,7 +20,7 @@ import type { OperationService } from '../../node/server/operations/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
 import { LostPast } from '../../node/server/watch/lost-past.js';
 import { doubtCopy, dropDamagedTail } from '../../node/storage/log/lost-past.js';
-import type { Identity } from '../../node/storage/types.js';
+import type { BackgroundSync, Identity, Storage } from '../../node/storage/types.js';
 import { type Random, seededRandom } from '../support/random.js';
 import { type Build, carried, olderBuild, thisBuild } from './builds.js';
 import type { Watched } from './checker.js';
@@ -313,9 +313,11 @@ export class SimulatedController {
     const process = this.#process;
     if (process === undefined) return;
     const { number, storage, transport, clock } = process;
+    if (world.plan.backgroundSyncs === true) Object.assign(storage.raft, { background: this.#backgroundOf(storage) });
     let member: Member;
     try {
       member = new this.build.Member({
+        alwaysSyncsInBackground: true,
         nodeId: this.id,
         identity: () => this.#identity(),
         storage,
@@ -380,6 +382,23 @@ export class SimulatedController {
     this.log.checker.started(this.id, this.disk, watched);
     process.lostPast.watchDebt(member);
     member.start();
+  }
+
+  /** Stores at once, and reports the sync later. A write that is lost with the power is like one that never began. */
+  #backgroundOf({ raft }: Storage): BackgroundSync {
+    const sync = (): Promise<void> => {
+      const delayMs = this.#random.chance(this.slowDisk) ? this.#random.next() * 90 : this.#random.next();
+      return new Promise((resolve) =>
+        this.#later(Math.max(delayMs, this.stalledUntil - this.#world.queue.now), resolve),
+      );
+    };
+    return {
+      persist: (batch) => {
+        raft.persist(batch);
+        return sync();
+      },
+      probe: sync,
+    };
   }
 
   /** Tells the checker of the changes that an operation asks of the member. */

@@ -211,8 +211,9 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'promises sent although the disk is full',
     file: 'node/cluster/member.js',
-    find: '#goOnWithoutDisk(ready) {\n        this.#send(ready.messages);',
-    replace: '#goOnWithoutDisk(ready) { this.#send(ready.messages); this.#send(ready.messagesAfterPersist);',
+    find: '#goOnWithoutDisk(ready, storeLater) {\n        this.#send(ready.messages);',
+    replace:
+      '#goOnWithoutDisk(ready, storeLater) { this.#send(ready.messages); this.#send(ready.messagesAfterPersist);',
     why: 'What waits for room on the disk is promised before there is any.',
   },
   {
@@ -541,7 +542,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'transfer never given up',
     file: raft('transfer'),
-    find: 'if (lead.transfer.ticks >= s.limits.electionTimeoutTicks)',
+    find: 'if (lead.transfer.ticks >= s.limits.electionTimeoutTicks + 2 * s.syncTicks)',
     replace: 'if (false)',
     why: 'A transfer to a member that is away blocks all writes.',
   },
@@ -612,7 +613,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'restored model taken before its place is committed here',
     file: 'node/cluster/restore-switch.js',
-    find: 'if (committed() >= index && !isLogFull())',
+    find: 'if (committed() >= index && this.#isStoredAsCommitted(index))',
     replace: 'if (true)',
     why: 'The model gets ahead of the log.',
     profile: 'restores',

@@ -171,6 +171,8 @@ export interface Plan {
   };
   /** Share of steps of a turn after which the disk takes time, and others come in between. */
   readonly slowDisk: number;
+  /** Whether members sync in the background, as they do on slow disks, so that their turns overlap. */
+  readonly backgroundSyncs?: boolean;
   /** Share of elections after which the membership is changed at once, again and again. */
   readonly eagerChanges: number;
   /** Share of snapshot transfers that are overtaken by the log: another member leads meanwhile, which still has it. */
@@ -639,6 +641,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
       straggling: random.pick([0, 0, 0.01, 0.05]),
     },
     slowDisk: random.pick([0, 0, 0.05, 0.3]),
+    backgroundSyncs: seed % 3 === 0,
     lateTurns: random.pick([0, 0.1, 0.5]),
     eagerChanges: profile === 'membership' ? random.pick([0, 0.5]) : 0,
     chunkBytes: random.pick([16, 64, 1_000]),

@@ -1,6 +1,6 @@
 /** Stores what the cluster reports in the state: statuses, events, operations and answers. Every store is bounded. */
 
-import { heard } from '../../../messaging/health/members.js';
+import { ageOf, heard, isOvertaken } from '../../../messaging/health/members.js';
 import type { NodeStatus, OperationView, QuorateEvent, RouterView } from '../../../messaging/index.js';
 import { byText } from '../../presentation/format.js';
 import {
@@ -14,6 +14,7 @@ import {
   routersPageLimit,
   routersPollMs,
   routersPollMsPerRouter,
+  silentAfterMs,
 } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
 import type { Answer, Step } from '../messages.js';
@@ -25,17 +26,16 @@ import { record } from './series.js';
 
 export function takeStatus(state: State, status: NodeStatus): State {
   const before = state.nodes.get(status.node);
-  if (before !== undefined && isOlder(status, before.status)) return state;
-  if (before === undefined && state.nodes.size >= nodesMax) return state;
+  if (before !== undefined && isOvertaken(status, before, state.now)) return state;
   const nodes = new Map(state.nodes);
+  if (before === undefined && nodes.size >= nodesMax) {
+    // Controllers of the past must not keep a present one out.
+    const oldest = [...nodes.values()].reduce((a, b) => (b.heardAt < a.heardAt ? b : a));
+    if (ageOf(state, oldest) <= silentAfterMs) return state;
+    nodes.delete(oldest.status.node);
+  }
   nodes.set(status.node, recordOf(state.now, status, before));
   return { ...state, nodes, connection: { ...state.connection, lastHeardAt: state.now } };
-}
-
-/** Whether a status is older than the held one, and must be ignored. */
-function isOlder(status: NodeStatus, held: NodeStatus): boolean {
-  if (status.incarnation !== held.incarnation) return status.incarnation < held.incarnation;
-  return status.sequence < held.sequence;
 }
 
 function recordOf(now: number, status: NodeStatus, before: NodeRecord | undefined): NodeRecord {

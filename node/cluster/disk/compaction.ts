@@ -1,5 +1,8 @@
-/** Compacts the log up to the position of the model, when enough entries have been applied. */
-import type { Index } from '../../raft/index.js';
+/**
+ * Compacts the log up to the position of the model, when enough entries have been applied. A leader keeps the entries that a
+ * follower needs after its snapshot: otherwise a transfer that outlasts one compaction would be repeated for ever.
+ */
+import type { Entry, Index, ProgressView } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import { isStorageFull } from './full-disk.js';
 
@@ -12,10 +15,22 @@ export interface CompactionPolicy {
 
 export const defaultCompaction: CompactionPolicy = { everyEntries: 20_000, keepEntries: 10_000 };
 
+/**
+ * Bound on the entries kept for followers: twice the size of the model, and at least this. A follower that falls further behind
+ * during one transfer receives data more slowly than it is written.
+ */
+export const heldBytesMin = 256 << 20;
+/** Size of an entry in the log without its data. */
+const entryOverheadBytes = 64;
+/** An install keeps a follower silent for a while. After this many ticks (a minute), nothing is kept for it. */
+const silentTicksMax = 6_000;
+
 export interface CompactionOptions {
   readonly storage: Storage;
   readonly policy?: CompactionPolicy;
   readonly applied: () => Index;
+  /** The members as this leader sees them; empty on a follower. */
+  readonly followers: () => readonly Pick<ProgressView, 'isCatchingUp' | 'match' | 'full' | 'silentTicks'>[];
   readonly compacted: (firstIndex: Index) => void;
   /** Storage syncs the model before it compacts, and the full disk has taken back a part of the model. */
   readonly modelFellBack: () => void;
@@ -26,6 +41,8 @@ export class Compaction {
   readonly #options: CompactionOptions;
   #compactedAt: Index;
   #compacting = false;
+  /** Number and size of the entries applied since the start, for the average size of an entry. */
+  readonly #seen = { entries: 0, bytes: 0 };
 
   constructor(options: CompactionOptions) {
     this.#options = options;
@@ -46,11 +63,21 @@ export class Compaction {
     return firstIndex;
   }
 
-  compactWhenDue(): void {
+  /** Called with the entries that were just applied. */
+  compactWhenDue(entries: readonly Entry[]): void {
+    this.#seen.entries += entries.length;
+    for (const entry of entries)
+      this.#seen.bytes += entryOverheadBytes + (entry.type === 'normal' ? entry.data.length : 0);
     const { policy = defaultCompaction, storage, applied, compacted, modelFellBack, failed } = this.#options;
     if (this.#compacting || applied() - this.#compactedAt < policy.everyEntries + policy.keepEntries) return;
+    const through = applied() - policy.keepEntries;
+    if (this.#isNeededByFollower(through)) {
+      // Look again after a tenth of the interval.
+      this.#compactedAt += Math.ceil(policy.everyEntries / 10);
+      return;
+    }
     this.#compacting = true;
-    storage.compactLog(applied() - policy.keepEntries).then(
+    storage.compactLog(through).then(
       (firstIndex) => {
         this.#compacting = false;
         this.#compactedAt = firstIndex - 1;
@@ -64,5 +91,16 @@ export class Compaction {
         modelFellBack();
       },
     );
+  }
+
+  #isNeededByFollower(through: Index): boolean {
+    const { storage, followers } = this.#options;
+    const isNeeded = followers().some(
+      ({ isCatchingUp, match, full, silentTicks }) =>
+        isCatchingUp && match < through && !full && silentTicks < silentTicksMax,
+    );
+    if (!isNeeded) return false;
+    const heldBytes = ((through - storage.raft.firstIndex()) * this.#seen.bytes) / this.#seen.entries;
+    return heldBytes <= Math.max(heldBytesMin, 2 * storage.model.sizeBytes());
   }
 }

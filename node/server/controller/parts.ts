@@ -1,6 +1,7 @@
 /** The parts of a controller, and how they are connected. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { formatPosition, type Timeline } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
@@ -14,7 +15,7 @@ import { type CommonParts, type ControllerOptions, clientOf } from '../common/in
 import { ControllerState } from '../common/state.js';
 import { History } from '../history/index.js';
 import { ScheduledBackups } from '../leader/backups.js';
-import { prioritiesOf } from '../leader/preference.js';
+import { Probation, prioritiesOf } from '../leader/preference.js';
 import { RestoreFiles } from '../operations/restore-files.js';
 import { EventPublisher } from '../publish/events.js';
 import { StatusPublisher } from '../publish/status.js';
@@ -62,6 +63,7 @@ export class Parts {
   readonly #restoreFiles: RestoreFiles;
   readonly #recovery: Recovery;
   readonly #seat: Seat;
+  readonly #probation = new Probation();
 
   constructor(options: ControllerOptions, changes: StateChanges) {
     const common = this.#createCommon(options);
@@ -97,11 +99,7 @@ export class Parts {
     });
     log.describe(() => ({ term: this.replica.member?.core.term }));
     storage.watchDamage(changes.failed);
-    this.watches.board.onStatus(() => {
-      const statuses = this.watches.board.all().map(({ status }) => status);
-      const isOperating = (this.services.operations?.running() ?? null) !== null;
-      this.replica.member?.setPriorities(prioritiesOf(statuses, isOperating));
-    });
+    this.watches.board.onStatus(() => this.#tellMemberOfOthers());
     this.founding = this.#createFounding(changes);
     this.backups = this.#createBackups();
     this.#recovery = this.#createRecovery(changes);
@@ -114,6 +112,22 @@ export class Parts {
     const { credentials } = this.watches;
     this.#candidate = new Candidate(common, { credentials, replica: this.replica, services: this.services });
     this.report = new Report(common, { ...parts, services: this.services, backups: this.backups });
+  }
+
+  /** Gives the member what it can learn only from statuses: priorities, and the speed of the other voters' disks. */
+  #tellMemberOfOthers(): void {
+    const { config, clock, storage } = this.common;
+    const nowMs = clock.monotonicMs();
+    const heard = this.watches.board.all();
+    const statuses = heard.map(({ status }) => status);
+    const isOperating = (this.services.operations?.running() ?? null) !== null;
+    this.replica.member?.setPriorities(prioritiesOf(statuses, isOperating, this.#probation.update(statuses, nowMs)));
+    const voters = storage.model.meta()?.configuration.voters ?? [];
+    const others = heard.filter(
+      ({ status: { node }, heardAtMs }) =>
+        node !== config.nodeId && voters.includes(node) && nowMs - heardAtMs <= silentAfterMs,
+    );
+    this.replica.member?.setOthersSyncMs(Math.max(0, ...others.map(({ status }) => status.latency.slowSyncMs ?? 0)));
   }
 
   #createCommon(options: ControllerOptions): CommonParts {

@@ -3,6 +3,7 @@
  * keeps what the model says of the members up to date, and tells of members that come and go.
  */
 
+import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
@@ -182,14 +183,16 @@ export class LeaderDuties {
 
   #watchPeers(): void {
     const { replica, events, nodeId, tickMs, onHeard } = this.#options;
-    const members = replica.status()?.progress ?? [];
+    const raft = replica.status();
+    if (raft === null) return;
+    const members = raft.progress;
     const answered = members.filter(({ everHeard }) => everHeard).length;
     if (answered !== this.#answered) onHeard();
     this.#answered = answered;
     for (const progress of members) {
       const { id } = progress;
       if (id === nodeId) continue;
-      const isConnected = isActive(progress, tickMs);
+      const isConnected = isActive(progress, raft, tickMs);
       const was = this.#connected.get(id);
       // A new leader also reports the first answer of each member, because an earlier leader may have reported it as away.
       if (was === isConnected || (isConnected && !progress.everHeard)) continue;
@@ -240,13 +243,18 @@ export class LeaderDuties {
     this.#calledBackAt.set(node, now);
     callBack(node).then(
       () => log.warn('past-lost', 'a member came back without its data, and receives it again', { node }),
-      () =>
+      (error: unknown) => {
+        const { code, message } = toQuorateError(error);
+        // Only this answer proves an older version. After any other failure, the next attempt may succeed.
+        if (code !== 'unknown-verb' && code !== 'unsupported-version')
+          return log.warn('member-not-recalled', 'a blank member could not be called back', { node, error: message });
         alarms.raise(`lost-log.${node}`, {
           code: 'lost-log',
           severity: 'error',
-          message: `the member ${node} has lost its data and is blank, and could not be restored as a member`,
+          message: `the member ${node} has lost its data and is blank, and its version cannot be restored as a member`,
           remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${node}), then join the machine under a new id.`,
-        }),
+        });
+      },
     );
   }
 

@@ -200,6 +200,12 @@ export const logCodes = {
     meaning: 'The disk of the data directory is full: the controller accepts no writes, but serves reads.',
     remedy: 'Free space there; the controller then continues by itself.',
   },
+  'disk-slow': {
+    level: 'warn',
+    meaning:
+      'Three syncs in a row took 100 ms or more, or one took a second. A member with a faster disk takes the lead.',
+    remedy: 'Check the load and the I/O limits of the disk, or move the data directory to a faster one.',
+  },
   'writes-stalled': {
     level: 'error',
     meaning: 'The controller leads, but no majority acknowledges its entries: writes wait.',
@@ -217,6 +223,13 @@ export const logCodes = {
     meaning:
       'The data directory is an older copy: it lacks entries that this member had acknowledged. The member does not vote until it has received them again.',
     remedy: 'Do nothing while a majority of the other voters is healthy. Otherwise, start them.',
+  },
+  'member-not-recalled': {
+    level: 'warn',
+    meaning:
+      'A member has lost its data, and the request that starts its refill failed. The leader repeats it every 3 s.',
+    remedy:
+      'If it repeats, fix the cause in the line, and check the connections of that member with `quorate check nats`.',
   },
   damaged: {
     level: 'error',

@@ -5,6 +5,7 @@ import type { Clock } from '../../cluster/clock.js';
 /** Every alarm code; docs/operations.md gives the meaning and the remedy of each. */
 export const alarmCodes = [
   'storage-full',
+  'disk-slow',
   'writes-stalled',
   'log-damaged',
   'past-lost',

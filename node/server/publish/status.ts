@@ -14,9 +14,11 @@ import type {
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
+import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../cluster/timing.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
+import type { AlarmCode } from './alarms.js';
 import type { Holdings } from './holdings.js';
 
 export interface StatusSources {
@@ -87,6 +89,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
       commitP99Ms: commit?.p99 ?? null,
       syncP50Ms: sync?.p50 ?? null,
       syncP99Ms: sync?.p99 ?? null,
+      slowSyncMs: replica?.slowSyncMs || undefined,
     },
     storage: {
       raftBytes: storage.raft.sizeBytes(),
@@ -98,10 +101,35 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     }),
     backup: sources.backup,
     insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),
+    writesRefused: refusalOf(sources, raft),
     operation: sources.operation,
     alarms: [...sources.alarms],
     ignoredSettings: [...sources.ignoredSettings],
   };
+}
+
+/** Alarms under which a leader or a standalone controller receives no writes, or refuses them. */
+const refusingAlarms: ReadonlySet<string> = new Set<AlarmCode>(['standing-aside']);
+
+function refusalOf(
+  { config, storage, replica, alarms }: StatusSources,
+  raft: RaftStatus | null,
+): NodeStatus['writesRefused'] {
+  if (replica?.leadership().role !== 'leader') return undefined;
+  // The alarm for a full disk outlasts the fault by some seconds, so a member asks its core.
+  const isFull = raft?.progress.find(({ id }) => id === raft.id)?.full ?? true;
+  const alarm = alarms.find(({ code }) => refusingAlarms.has(code) || (isFull && code === 'storage-full'));
+  if (alarm !== undefined) return { code: alarm.code, message: alarm.message, remedy: alarm.remedy };
+  const pausedBy = storage.model.meta()?.writesPausedBy;
+  if (pausedBy !== undefined)
+    return {
+      code: 'paused',
+      message: 'an operation has paused writes while it replaces the model',
+      remedy: `Wait for it: \`quorate operations watch ${pausedBy}\`.`,
+    };
+  if (raft?.transferTarget === undefined) return undefined;
+  const message = `${config.nodeId} is handing leadership to ${raft.transferTarget}`;
+  return { code: 'transferring', message, remedy: 'Wait: clients retry by themselves.' };
 }
 
 function beginsAlone({ bootstrap, restoreFrom, standalone = false }: ControllerConfig): boolean {
@@ -131,8 +159,12 @@ function raftView(raft: RaftStatus, applied: number, tickMs: number): NodeStatus
     },
     progress: raft.role === 'leader' ? progressViews(raft, tickMs) : [],
     transferringTo: raft.transferTarget ?? null,
-    hasQuorum: raft.leader !== undefined,
-    ...(raft.role === 'leader' && { stalledMs: raft.stalledTicks * tickMs }),
+    // With a long election timeout, a follower still names its leader long after the last message.
+    hasQuorum: raft.leader !== undefined && raft.leaderSilentTicks * tickMs <= silenceMsMaxOf(raft, tickMs),
+    ...(raft.role === 'leader' && {
+      stalledMs: raft.stalledTicks * tickMs,
+      stalledMsMax: stalledMsMaxOf(raft, tickMs),
+    }),
   };
 }
 
@@ -156,18 +188,23 @@ export function progressViews(raft: RaftStatus, tickMs: number): ProgressView[] 
     next: each.next,
     lag: Math.max(0, raft.lastIndex - each.match),
     lastContactMs: each.everHeard ? each.silentTicks * tickMs : null,
-    active: each.id === raft.id || isActive(each, tickMs),
+    active: each.id === raft.id || isActive(each, raft, tickMs),
     full: each.full,
     stalledMs: each.stalledTicks * tickMs,
+    stalledMsMax: stalledMsMaxOf(raft, tickMs) + idleMsMax,
   }));
 }
 
-/** A member that was not heard for longer does not count as active; many times the heartbeat interval. */
-const activeWithinMs = 1_000;
+/** An idle follower has nothing to acknowledge until the leader asks it for a proof. */
+const idleMsMax = 1.5 * proofEveryMs;
+
+function stalledMsMaxOf(raft: RaftStatus, tickMs: number): number {
+  return silenceMsMaxOf(raft, tickMs) + syncAllowanceMsOf(raft, tickMs);
+}
 
 /** Whether the leader hears this member. (The core clears its own mark at each check of the quorum, so it would flicker.) */
-export function isActive(progress: { readonly silentTicks: number }, tickMs: number): boolean {
-  return progress.silentTicks * tickMs <= activeWithinMs;
+export function isActive(progress: { readonly silentTicks: number }, raft: RaftStatus, tickMs: number): boolean {
+  return progress.silentTicks * tickMs <= silenceMsMaxOf(raft, tickMs);
 }
 
 /** A change is published after this delay, and never more often. */

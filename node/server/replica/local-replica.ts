@@ -8,6 +8,7 @@ import { Member, type MemberListener } from '../../cluster/member.js';
 import { CurrentReplica, type Replica } from '../../cluster/replica.js';
 import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
 import { Standalone } from '../../cluster/standalone.js';
+import { defaultTiming, syncAllowanceMsOf } from '../../cluster/timing.js';
 import type { CommonParts } from '../common/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
@@ -34,6 +35,7 @@ export class LocalReplica {
     this.#listener = {
       ...listener,
       storageFull: (full) => watches.disk.changed(full),
+      diskSlow: (isSlow, syncMs) => watches.disk.speedChanged(isSlow, syncMs),
       writesStalled: (stalled) => tellOfStall(stalled, { nodeId: config.nodeId, alarms: watches.alarms, log }),
       compacted: (firstIndex) => log.debug('compacted the log', { firstIndex }),
     };
@@ -85,6 +87,7 @@ export class LocalReplica {
     const standalone = new Standalone({
       nodeId: config.nodeId,
       model: storage.model,
+      probeDisk: storage.raft.background?.probe,
       clock,
       scheduler: eventLoopScheduler,
       listener: this.#listener,
@@ -111,7 +114,8 @@ export class LocalReplica {
     const { clock } = this.#common;
     const member = this.#member;
     if (member === undefined || member.transferLeadership() !== null) return;
-    const deadline = clock.monotonicMs() + handoverMaxMs;
+    const { tickMs } = this.#common.config.timing ?? defaultTiming;
+    const deadline = clock.monotonicMs() + handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
     while (member.core.role === 'leader' && clock.monotonicMs() < deadline) {
       await new Promise((resolve) => setTimeout(resolve, 5));
     }

@@ -1,4 +1,5 @@
-/** Reports a full disk, and free space again, in status, log and events. Each member reports its own disk. */
+/** Reports a full or slow disk, and its recovery, in status, log and events. Each member reports its own disk. */
+import { formatDuration } from '../../../messaging/text/words.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
@@ -39,6 +40,18 @@ export class DiskNews {
     if (!this.#told) this.#full(message);
     // If the next attempt fails, it raises the alarm again.
     this.#cancel = this.#options.clock.after(3 * calmMs, () => this.#free());
+  }
+
+  speedChanged(isSlow: boolean, syncMs: number): void {
+    const { nodeId, dataDirectory, log, alarms } = this.#options;
+    if (!isSlow) {
+      log.info('the disk is no longer reported as slow');
+      return alarms.clear('disk-slow');
+    }
+    const message = `the disk of ${nodeId} is slow: a sync took ${formatDuration(syncMs)} or more, which can delay writes and elections`;
+    const remedy = `Check the load and the I/O limits of the disk of ${dataDirectory} (\`iostat -x 1\`), or move the directory to a faster disk.`;
+    log.warn('disk-slow', 'the disk is slow', { syncMs, remedy });
+    alarms.raise('disk-slow', { code: 'disk-slow', severity: 'warning', message, remedy });
   }
 
   stop(): void {

@@ -143,7 +143,9 @@ export class StatusBoard {
   facts(cluster: string, isConnected: boolean): ClusterFacts {
     const now = this.#options.clock.monotonicMs();
     return {
-      ...{ now, startedAt: null, cluster },
+      now,
+      startedAt: 0,
+      cluster,
       connection: { up: isConnected, since: now, lastHeardAt: now },
       nodes: new Map(this.all().map(({ status, heardAtMs }) => [status.node, heard(status, heardAtMs)])),
     };

@@ -1,8 +1,11 @@
 /**
  * raft.db: the log and the promises of this member. Every write is one transaction with one sync (`synchronous=FULL`), and
- * is durable when the call returns. docs/storage.md explains with figures why it runs on the main thread.
+ * is durable when the call returns. docs/storage.md explains with figures why it runs on the main thread. On a slow disk the
+ * member uses `background` instead, which leaves the sync to another thread.
  */
 
+import { closeSync, fdatasync, openSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
 import type { Entry, HardState, Index, KnownPast, LogDebt, Term } from '../../raft/types.js';
@@ -10,7 +13,7 @@ import { type Connection, openDatabase, settingsOf, toStorageError, translate } 
 import { sizeOf } from '../directory/files.js';
 import { isCopyOf, originOf } from '../directory/origin.js';
 import { raftSchema } from '../schema.js';
-import type { CompactionPoint, Identity, PersistBatch, RaftStore, RemovedMark } from '../types.js';
+import type { BackgroundSync, CompactionPoint, Identity, PersistBatch, RaftStore, RemovedMark } from '../types.js';
 import { damagedEntry, type EntryRow, fromRow, toRow } from './entry-codec.js';
 import {
   blankCompactionPoint,
@@ -68,6 +71,16 @@ export class SqliteRaftStore implements RaftStore {
   #identity: Identity | null;
   #standalone: boolean;
   #removed: RemovedMark | null;
+  /** Descriptor of the write-ahead log. SQLite's locks are on other files, so closing it drops none of them. */
+  readonly #logFile: number;
+
+  readonly background: BackgroundSync = {
+    persist: (batch) => (this.#withoutSync(() => this.#persist(batch)) ? this.#syncLog() : undefined),
+    probe: () => {
+      this.#withoutSync(() => this.#write(() => this.#database.pragma(`user_version = ${raftSchema.version}`)));
+      return this.#syncLog();
+    },
+  };
 
   constructor(path: string, options: RaftStoreOptions = {}) {
     this.#path = path;
@@ -90,6 +103,7 @@ export class SqliteRaftStore implements RaftStore {
       identity: this.#identity,
     });
     this.beginAfter(this.#incarnation);
+    this.#logFile = translate(path, () => openSync(`${path}-wal`, 'r+'));
   }
 
   // ------------------------------------------------------------------------------------------------------------- reading
@@ -219,6 +233,11 @@ export class SqliteRaftStore implements RaftStore {
   // ------------------------------------------------------------------------------------------------------------- writing
 
   persist(batch: PersistBatch): void {
+    this.#persist(batch);
+  }
+
+  /** Returns whether anything was written. */
+  #persist(batch: PersistBatch): boolean {
     const entries = batch.entries ?? [];
     const lastIndex = entries.at(-1)?.index ?? this.#lastIndex;
     checkEntries(entries, { compacted: this.#point.index, lastIndex: this.#lastIndex, commit: this.#hardState.commit });
@@ -230,7 +249,7 @@ export class SqliteRaftStore implements RaftStore {
     if (entries.length === 0 && !promised && batch.debt === undefined) {
       this.#hardState = next;
       this.#commitUnwritten = commitUnwritten;
-      return;
+      return false;
     }
     this.#write(() => {
       this.#writeEntries(entries);
@@ -241,6 +260,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#commitUnwritten = false;
     this.#pastsUnwritten = false;
     this.#lastIndex = lastIndex;
+    return true;
   }
 
   dropDamagedFrom(index: Index): void {
@@ -358,10 +378,13 @@ export class SqliteRaftStore implements RaftStore {
     const term = this.term(through);
     if (term === undefined) throw damagedEntry(through, 'it is not there');
     const point = { index: through, term, timeline: target.timeline };
-    this.#write(() => {
-      this.#statements.deleteThrough.run(through);
-      this.#state.put('compactionPoint', point);
-    });
+    // A compaction promises nothing: if it is lost with the power, the log is only longer.
+    this.#withoutSync(() =>
+      this.#write(() => {
+        this.#statements.deleteThrough.run(through);
+        this.#state.put('compactionPoint', point);
+      }),
+    );
     this.#point = point;
     return this.firstIndex();
   }
@@ -376,6 +399,7 @@ export class SqliteRaftStore implements RaftStore {
     } catch {
       // A lost commit index is learned again; storing it at an orderly end only saves time.
     }
+    if (this.#database.open) closeSync(this.#logFile);
     this.#database.close();
   }
 
@@ -397,6 +421,25 @@ export class SqliteRaftStore implements RaftStore {
     const first = entries[0];
     if (first !== undefined && first.index <= this.#lastIndex) this.#statements.deleteFrom.run(first.index);
     for (const entry of entries) this.#statements.insert.run(...toRow(entry));
+  }
+
+  /** With a write-ahead log, `NORMAL` differs from `FULL` only by the sync of that log after each commit. */
+  #withoutSync<Result>(work: () => Result): Result {
+    this.#database.pragma('synchronous = NORMAL');
+    try {
+      return work();
+    } finally {
+      this.#database.pragma('synchronous = FULL');
+    }
+  }
+
+  async #syncLog(): Promise<void> {
+    try {
+      await promisify(fdatasync)(this.#logFile);
+    } catch (cause) {
+      // Never `storage-full`, which is tried again: after a failed sync, the kernel may have discarded the pages.
+      throw new QuorateError('disk-failed', `${this.#path} could not be synced: ${String(cause)}.`, { cause });
+    }
   }
 
   #write(work: () => void): void {

@@ -1,0 +1,118 @@
+/**
+ * Judges the speed of the disk from the duration of its syncs, in elapsed time. A sync that has not returned yet counts too.
+ * While the disk is suspect, the watch measures it by itself, so that an idle controller notices both the fault and its end.
+ */
+import type { Clock } from '../clock.js';
+import { isStorageFull } from './full-disk.js';
+
+export interface SyncWatchHooks {
+  readonly clock: Clock;
+  /** Writes and syncs something small; absent if the store cannot. */
+  readonly probe: (() => Promise<void>) | undefined;
+  /** Called when the disk becomes slow, or fast again. */
+  readonly changed: (isSlow: boolean, syncMs: number) => void;
+  readonly failed: (error: unknown) => void;
+}
+
+/** After a sync of this length, heartbeats would suffer, so the following syncs leave the main thread for a while. */
+const blockingMsMax = 25;
+const backgroundForMs = 60_000;
+/** The disk is slow after `slowSyncsMin` syncs of this length in a row, or after a single one of `verySlowMs`. */
+const slowMs = 100;
+const slowSyncsMin = 3;
+const verySlowMs = 1_000;
+/** The disk is fast again after this time without a slow sync. */
+const calmMs = 3_000;
+const lookEveryMs = 250;
+
+export class SyncWatch {
+  readonly #hooks: SyncWatchHooks;
+  /** Start times of the syncs that have not returned yet, oldest first. */
+  readonly #running = new Set<{ readonly atMs: number }>();
+  /** Durations of the last syncs. */
+  readonly #recent: number[] = [];
+  #backgroundUntilMs = Number.NEGATIVE_INFINITY;
+  #lastSlowAtMs = Number.NEGATIVE_INFINITY;
+  #isSlow = false;
+  #stopLooking: (() => void) | undefined;
+  #stopped = false;
+
+  constructor(hooks: SyncWatchHooks) {
+    this.#hooks = hooks;
+  }
+
+  /** Whether the next sync should run outside the main thread. */
+  get prefersBackground(): boolean {
+    return this.#hooks.clock.monotonicMs() < this.#backgroundUntilMs;
+  }
+
+  /** Time for which the oldest unfinished sync has been running. */
+  get runningMs(): number {
+    const [oldest] = this.#running;
+    return oldest === undefined ? 0 : this.#hooks.clock.monotonicMs() - oldest.atMs;
+  }
+
+  /** Duration of the slowest recent sync; 0 if all were fast. */
+  get syncMs(): number {
+    const longestMs = Math.max(this.runningMs, ...this.#recent);
+    return longestMs < slowMs ? 0 : Math.round(longestMs);
+  }
+
+  /** Notes a finished sync. */
+  note(durationMs: number): void {
+    if (this.#recent.push(durationMs) > slowSyncsMin) this.#recent.shift();
+    if (durationMs < blockingMsMax) return;
+    const nowMs = this.#hooks.clock.monotonicMs();
+    this.#backgroundUntilMs = nowMs + backgroundForMs;
+    if (durationMs >= slowMs) this.#lastSlowAtMs = nowMs;
+    this.#judge();
+  }
+
+  /** Measures a sync that runs in the background, and resolves to its duration. */
+  async measure(sync: Promise<void>): Promise<number> {
+    const { clock } = this.#hooks;
+    const began = { atMs: clock.monotonicMs() };
+    this.#running.add(began);
+    this.#judge();
+    await sync.finally(() => this.#running.delete(began));
+    const durationMs = clock.monotonicMs() - began.atMs;
+    this.note(durationMs);
+    return durationMs;
+  }
+
+  stop(): void {
+    if (this.#isSlow) this.#hooks.changed(false, 0);
+    this.#isSlow = false;
+    this.#stopped = true;
+    this.#stopLooking?.();
+  }
+
+  #judge(): void {
+    if (this.#stopped) return;
+    const { clock, changed } = this.#hooks;
+    this.#stopLooking ??= clock.every(lookEveryMs, () => this.#look());
+    const slowSyncs = this.#recent.filter((durationMs) => durationMs >= slowMs).length;
+    const isCalm = this.syncMs === 0 && clock.monotonicMs() - this.#lastSlowAtMs >= calmMs;
+    const isSlow = this.#isSlow ? !isCalm : slowSyncs >= slowSyncsMin || this.syncMs >= verySlowMs;
+    if (isSlow === this.#isSlow) return;
+    this.#isSlow = isSlow;
+    changed(isSlow, this.syncMs);
+  }
+
+  #look(): void {
+    this.#judge();
+    if (this.#running.size > 0) return;
+    if (this.#isSlow || this.syncMs > 0) return void this.#probe();
+    this.#stopLooking?.();
+    this.#stopLooking = undefined;
+  }
+
+  async #probe(): Promise<void> {
+    const { probe, failed } = this.#hooks;
+    try {
+      if (probe !== undefined) await this.measure(probe());
+    } catch (error) {
+      if (!this.#stopped && !isStorageFull(error)) failed(error);
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/** An election that is under way gets the time that slow disks need; finding a dead leader does not take longer. */
+import test from 'ava';
+import { Lone } from './harness/lone.js';
+
+const hint = { commit: 0, commitTerm: 0 };
+
+/** Election timeouts (of 10 ticks, up to 19) that pass until the member begins a pre-vote, rounded down. */
+function timeoutsUntilPreVote(lone: Lone): number {
+  let ticks = 0;
+  for (; lone.raft.role !== 'preCandidate'; ticks += 1) lone.raft.tick();
+  lone.member.work();
+  return Math.floor(ticks / 10);
+}
+
+function winPreVote(lone: Lone): void {
+  lone.hear({ type: 'preVoteReply', term: lone.raft.term + 1, granted: true, ...hint });
+}
+
+test('with slow disks a follower misses its leader as soon as ever, but a candidate waits for three syncs', (t) => {
+  const lone = new Lone();
+  lone.raft.setSyncTicks(100);
+  lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
+  t.is(timeoutsUntilPreVote(lone), 1);
+  winPreVote(lone);
+  t.is(timeoutsUntilPreVote(lone), 31);
+});
+
+test('with slow disks a voter waits for the outcome of the election too', (t) => {
+  const lone = new Lone();
+  lone.raft.setSyncTicks(100);
+  lone.hear({ type: 'vote', term: 1, lastIndex: 0, lastTerm: 0, transfer: false, ...hint });
+  t.is(timeoutsUntilPreVote(lone), 31);
+});
+
+test('terms without a leader back off from the third one up to a bound, until there is a leader', (t) => {
+  const lone = new Lone({ limits: { electionBackoffTicksMax: 60 } });
+  timeoutsUntilPreVote(lone);
+  const waits = Array.from({ length: 6 }, () => {
+    winPreVote(lone);
+    return timeoutsUntilPreVote(lone);
+  });
+  t.deepEqual(waits, [1, 1, 3, 5, 7, 7]);
+  lone.hear({ type: 'heartbeat', term: lone.raft.term, commit: 0 });
+  t.is(timeoutsUntilPreVote(lone), 1);
+  winPreVote(lone);
+  t.is(timeoutsUntilPreVote(lone), 1);
+});

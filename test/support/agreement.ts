@@ -1,0 +1,40 @@
+/** A property of health: a console that has heard a whole history gives the same verdict as a fresh `quorate status`. */
+import { isDeepStrictEqual } from 'node:util';
+import { factsOf } from '../../console/cli/commands/cluster/cluster-view.js';
+import { takeStatus } from '../../console/state/data/store.js';
+import { type Health, judgeHealth } from '../../messaging/health/judge.js';
+import { silentAfterMs } from '../../messaging/health/limits.js';
+import type { NodeStatus } from '../../messaging/index.js';
+import { freshState } from '../console/fixtures.js';
+
+/** Everything but durations, which only the console can know. */
+function verdictOf({ level, sentence, reasons, takesWrites, failuresSurvived, ableVoters }: Health) {
+  const headline = /^[A-Za-z]+( [A-Z]{2,})*/.exec(sentence)?.[0];
+  const findings = reasons.map(({ code, node }) => `${code} ${node}`).sort((a, b) => (a < b ? -1 : 1));
+  return { level, headline, findings, takesWrites, failuresSurvived, ableVoters };
+}
+
+function subsetsOf<Item>([first, ...rest]: readonly Item[]): readonly (readonly Item[])[] {
+  return first === undefined ? [[]] : subsetsOf(rest).flatMap((subset) => [subset, [first, ...subset]]);
+}
+
+/**
+ * Replays the statuses to a console. After each one, every possible set of controllers ends, and the others repeat their last
+ * status until the ended ones count as silent. Returns the first disagreement; null if there is none.
+ */
+export function firstDisagreement(recorded: readonly NodeStatus[]): object | null {
+  let listener = freshState();
+  for (const status of recorded) {
+    listener = takeStatus({ ...listener, now: status.at, connection: { ...listener.connection, up: true } }, status);
+    const now = status.at + 2 * silentAfterMs;
+    for (const running of subsetsOf([...listener.nodes.values()])) {
+      if (running.length === 0) continue;
+      const statuses = running.map((record) => ({ ...record.status, at: now }));
+      const open = verdictOf(judgeHealth(statuses.reduce(takeStatus, { ...listener, now })));
+      const fresh = verdictOf(judgeHealth(factsOf(statuses, status.cluster)));
+      if (!isDeepStrictEqual(open, fresh))
+        return { running: statuses.map(({ node, state }) => `${node} ${state}`), open, fresh };
+    }
+  }
+  return null;
+}

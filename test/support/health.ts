@@ -1,0 +1,31 @@
+/** The health of a test cluster, as a fresh `quorate status` would judge it. */
+import { readCluster } from '../../console/cli/commands/cluster/cluster-view.js';
+import type { Health } from '../../messaging/health/judge.js';
+import type { TestCluster } from './cluster.js';
+import { eventually } from './wait.js';
+
+export async function healthOf({ api, name }: TestCluster): Promise<Health> {
+  return (await readCluster(api, name)).health;
+}
+
+export async function untilHealth(
+  cluster: TestCluster,
+  what: string,
+  condition: (health: Health) => boolean,
+): Promise<Health> {
+  const { health } = await eventually(
+    async () => {
+      const seen = await healthOf(cluster);
+      return condition(seen) ? { health: seen } : Promise.reject(new Error(JSON.stringify(seen)));
+    },
+    { what, timeoutMs: 60_000 },
+  );
+  return health;
+}
+
+/** The controllers for which the health has a reason with this code, sorted. */
+export const nodesWith = ({ reasons }: Health, code: string): string =>
+  reasons
+    .flatMap((reason) => (reason.code === code ? [reason.node ?? ''] : []))
+    .sort((a, b) => (a < b ? -1 : 1))
+    .join(' ');
