@@ -165,20 +165,19 @@ function asksControllers(command: Command): boolean {
 }
 
 /**
- * Chooses between the config file and a context. A context named by the user wins. Otherwise a config file with connection
- * settings wins over the context in use, unless their clusters differ: then the operator chooses.
+ * Chooses between the config file and a context. A context named by the user wins, then a file named by the user. A file that was
+ * only found wins over the context in use if it has connection settings, unless their clusters differ: then the operator chooses.
  */
 async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
   const { file, env, flags } = sources;
   const path = contextsPath(env);
   const { context: named } = resolveSettings({ context: clientSettings.context }, { ...sources, file: null });
-  const hasWord = file !== null && saysWhere(file);
-  if (named === undefined && hasWord && isFileNamed) return file;
+  if (named === undefined && isFileNamed) return file;
   const chosen = chooseContext(named, path);
   if (chosen === null) return file;
   const { name, context } = chosen;
   const inPlace = withContext(file, name, context, path);
-  if (named !== undefined || !hasWord) return inPlace;
+  if (named !== undefined || file === null || !saysWhere(file)) return inPlace;
   const isClusterNamed = flags['cluster'] !== undefined || (env['QUORATE_CLUSTER'] ?? '') !== '';
   const rivals = isClusterNamed ? null : rivalsOf(sources, name, context, path);
   return rivals !== null && (await choose(rivals, name)) === 'context' ? inPlace : file;

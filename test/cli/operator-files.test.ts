@@ -11,6 +11,7 @@ import { chooseContext, readContexts, withContext } from '../../console/cli/conf
 import { tarOf } from '../../console/cli/output/tar.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { callQuorate } from '../support/cli.js';
+import { startNatsServer } from '../support/nats.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const nowhere = 'nats://127.0.0.1:1';
@@ -87,6 +88,14 @@ test.serial('a change is not sent while a config file and the context in use nam
   t.regex(await create(), /cannot be reached|127\.0\.0\.1:3/, 'both say the same');
   writeFileSync(config, 'console: { theme: light }\n');
   t.regex(await create(), /127\.0\.0\.1:3/, 'a file that says nothing of the connection leaves the context in use');
+  const targetWith = async (args: readonly string[], env = {}) =>
+    (await callQuorate(['status', '--nats', nats.url, ...args], { env: { XDG_CONFIG_HOME: directory, ...env } }))
+      .stdout;
+  const nats = await startNatsServer();
+  t.regex(await targetWith([]), /cluster prod/);
+  t.regex(await targetWith(['--config', config]), /cluster default/, 'a named file sets the context aside');
+  t.regex(await targetWith([], { QUORATE_CONFIG: config }), /cluster default/);
+  t.regex(await targetWith(['--config', config, '--context', 'prod']), /cluster prod/);
 });
 
 test('the connection of a config file and that of a context are never mixed', (t) => {

@@ -174,8 +174,9 @@ export const clientSettings = {
     placeholder: 'NAME',
     group: 'Connection',
     completes: 'context',
-    describe: 'Context with the connection options; `quorate context list` shows them all',
-    defaultText: 'the one in use, unless a config file names the cluster',
+    describe:
+      'Context with the connection options; `quorate context list` shows them all. The one in use also applies beside a config file that has no connection options, unless that file was named',
+    defaultText: 'the one in use, if there is no config file',
     schema: text(contextNameSchema).optional(),
   }),
   as: setting({
