@@ -3,7 +3,22 @@
  * 1.1 and a rounded number. Here a value is a number only if the number prints exactly as it was typed; otherwise it stays text.
  * A field that needs text converts with `String` and gets the original.
  */
-import { parse, type ScalarTag, type SchemaOptions } from 'yaml';
+import {
+  Composer,
+  type Document,
+  type DocumentOptions,
+  isAlias,
+  isMap,
+  isPair,
+  isScalar,
+  LineCounter,
+  type Node,
+  type ParseOptions,
+  Parser,
+  type ScalarTag,
+  type SchemaOptions,
+  visit,
+} from 'yaml';
 import { type ErrorCode, QuorateError } from '../messaging/errors.js';
 
 const scalar = (name: string, test: RegExp, resolve: (source: string) => unknown): ScalarTag => ({
@@ -15,23 +30,178 @@ const scalar = (name: string, test: RegExp, resolve: (source: string) => unknown
 
 /** At most fifteen digits, which a JavaScript number always keeps exactly. */
 const exactScalars: ScalarTag[] = [
-  scalar('null', /^(?:~|null)?$/, () => null),
+  scalar('null', /^(?:~|null|Null|NULL)?$/, () => null),
   scalar('bool', /^(?:true|false)$/, (source) => source === 'true'),
   scalar('int', /^(?:0|-?[1-9]\d{0,14})$/, Number),
   scalar('float', /^-?(?=[\d.]{3,16}$)(?:0|[1-9]\d*)\.\d*[1-9]$/, Number),
 ];
 
-/** Options for all reading functions of the library. */
-export const asTyped: SchemaOptions = { schema: 'failsafe', customTags: exactScalars };
+const options: ParseOptions & DocumentOptions & SchemaOptions = {
+  schema: 'failsafe',
+  customTags: exactScalars,
+  merge: true,
+  // The library compares each key with all others, which takes a minute for 30,000 keys. `refuseMisleading` uses a set.
+  uniqueKeys: false,
+  logLevel: 'silent',
+};
 
-/**
- * @param options `texts`: numbers and booleans are returned as the typed text too. @throws Error of the library if the text is
- * not valid YAML
- */
-export function parseYaml(text: string, { texts = false } = {}): unknown {
-  const asText = (_key: unknown, value: unknown): unknown =>
-    typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
-  return texts ? (parse(text, asText, asTyped) as unknown) : (parse(text, asTyped) as unknown);
+/** The library searches all anchors of a document for each alias. */
+const aliasesMax = 10_000;
+
+/** A text that is not valid YAML, or that YAML would read differently from what its author probably meant. */
+export class YamlProblem extends Error {
+  override readonly name = 'YamlProblem';
+  readonly line: number;
+  readonly remedy: string;
+
+  constructor(line: number, message: string, remedy = 'Correct the line that is named.') {
+    super(message);
+    this.line = line;
+    this.remedy = remedy;
+  }
+}
+
+export interface YamlDocument {
+  readonly value: unknown;
+  /** Line of the value at this path of keys, or of the nearest value that contains it. */
+  lineOf(path?: readonly string[]): number;
+}
+
+export interface YamlOptions {
+  /** Numbers and booleans are returned as the typed text too. */
+  readonly texts?: boolean;
+  /** The values may begin with `#`, as roles do. Such a value without quotes is a comment, and is refused. */
+  readonly hasRoles?: boolean;
+}
+
+/** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
+export function* yamlDocuments(
+  text: string,
+  { texts = false, hasRoles = false }: YamlOptions = {},
+): Generator<YamlDocument> {
+  const lines = new LineCounter();
+  const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
+  const reviver = texts ? numbersAsText : undefined;
+  let offset = 0;
+  try {
+    for (const document of new Composer(options).compose(new Parser(lines.addNewLine).parse(text))) {
+      offset = document.contents?.range[0] ?? document.range[0];
+      const [error] = document.errors;
+      if (error !== undefined) {
+        const remedy = /[[,]\s*#|[[,:-]\s*@/.test(text) && hasRoles ? quoteRoles : undefined;
+        throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${error.message}`, remedy);
+      }
+      refuseMisleading(document, hasRoles ? text : null, lineAt);
+      yield { value: document.toJS({ reviver }), lineOf: (path = []) => lineAt(offsetOf(document, path)) };
+    }
+  } catch (error) {
+    if (error instanceof YamlProblem || !(error instanceof Error)) throw error;
+    const reason = error instanceof RangeError ? 'it is nested too deeply' : error.message;
+    throw new YamlProblem(lineAt(offset), `the document that begins here cannot be read: ${reason}`);
+  }
+}
+
+/** Reads a text with at most one document that is not empty. @throws YamlProblem */
+export function singleYaml(text: string, given: YamlOptions = {}): YamlDocument {
+  const [first, second] = [...yamlDocuments(text, given)].filter(({ value }) => value !== null);
+  if (second !== undefined)
+    throw new YamlProblem(second.lineOf(), 'a second document begins here', 'Remove the line with `---` above it.');
+  return first ?? { value: null, lineOf: () => 1 };
+}
+
+/** @throws YamlProblem */
+export function parseYaml(text: string, given: YamlOptions = {}): unknown {
+  return singleYaml(text, given).value;
+}
+
+function numbersAsText(_key: unknown, value: unknown): unknown {
+  return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
+}
+
+function offsetOf(document: Document.Parsed, path: readonly string[]): number {
+  let node: unknown = document.contents;
+  let offset = document.contents?.range[0];
+  for (const key of path) {
+    const pair = isMap(node) ? node.items.find((each) => isScalar(each.key) && each.key.value === key) : undefined;
+    if (pair === undefined) break;
+    offset = isScalar(pair.key) ? pair.key.range?.[0] : offset;
+    node = pair.value;
+  }
+  return offset ?? 0;
+}
+
+const quoteRoles =
+  'Quote values that begin with # or @, as in ["#public", "@web"]. If it is a comment, write a space after the #.';
+
+/** Refuses repeated keys, aliases without an anchor, unknown tags and, given the `text`, values that became comments. */
+function refuseMisleading(document: Document.Parsed, text: string | null, lineAt: (offset?: number) => number): void {
+  const anchors = new Map<string, Node>();
+  let aliases = 0;
+  const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
+    new YamlProblem(lineAt(node.range?.[0]), message, remedy);
+  visit(document, {
+    Node(key, node, ancestors) {
+      if (isAlias(node)) {
+        const anchor = anchors.get(node.source);
+        aliases += 1;
+        if (anchor === undefined)
+          throw problem(
+            node,
+            `*${node.source} refers to no anchor in this document`,
+            'An anchor is not visible beyond the next `---`: write the value out. Quote a text that begins with *.',
+          );
+        if (ancestors.includes(anchor)) throw problem(node, `*${node.source} refers to a value that contains it`);
+        if (aliases > aliasesMax)
+          throw problem(node, `a document may have ${aliasesMax} aliases`, 'Split the document.');
+        return;
+      }
+      if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      if (node.tag !== undefined && /^!./.test(node.tag))
+        throw problem(node, `the tag ${node.tag} is not supported`, 'Quote a text that begins with !.');
+      const twice = repeatedKey(node);
+      if (twice !== undefined)
+        throw problem(twice, `the key ${JSON.stringify(twice.toString())} is given twice`, 'Remove one of them.');
+      const isValue = key === 'value' || (typeof key === 'number' && !isPair(node));
+      const lost = text !== null && isValue ? commentForValue(node, text) : undefined;
+      if (lost !== undefined) throw problem(node, `YAML reads ${lost} as a comment, not as a value`, quoteRoles);
+    },
+  });
+}
+
+function repeatedKey(node: Node): Node | undefined {
+  const seen = new Set<string>();
+  for (const { key } of isMap(node) ? node.items : []) {
+    if (!isScalar(key) || key.source === '<<') continue;
+    if (seen.has(String(key.value))) return key;
+    seen.add(String(key.value));
+  }
+  return undefined;
+}
+
+/** How much text after a value is searched for its comment. */
+const commentLengthMax = 300;
+
+/** A comment that is probably the value or a part of it: `roles: #db`, `name: Room #12`, or `#db` within brackets. */
+function commentForValue(node: Node, text: string): string | undefined {
+  const [start = 0, end = 0] = node.range ?? [];
+  if (isScalar(node)) {
+    if (node.type !== 'PLAIN') return undefined;
+    const rest = text.slice(end, end + commentLengthMax);
+    if (node.source === '')
+      return (/^[ \t]*(#\w[^\s,]*)/.exec(rest) ?? /^[ \t]*\n[ \t]+(#[\w.-]+)[ \t]*(?:\n|$)/.exec(rest))?.[1];
+    return typeof node.value === 'string' ? /^[ \t]+(#\d+)[ \t]*(?:\n|$)/.exec(rest)?.[1] : undefined;
+  }
+  if (isAlias(node) || isMap(node) || node.flow !== true) return undefined;
+  return /[[,]\s+(#[\w.:-]+)[ \t]*[,\n]/.exec(text.slice(start, end).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x'))?.[1];
+}
+
+/** The error for the operator. `where` names the file. */
+export function yamlError(error: unknown, text: string, where: string, code: ErrorCode = 'invalid-config'): unknown {
+  const problem =
+    error instanceof YamlProblem
+      ? new QuorateError(code, `${where}:${error.line}: ${error.message}`, { remedy: error.remedy })
+      : error;
+  return invisibleCause(text, where, code) ?? problem;
 }
 
 /** The same for JSON, as a reviver for `JSON.parse`: a number that would lose digits stays text. */

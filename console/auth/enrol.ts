@@ -1,7 +1,6 @@
 /** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { stringify } from 'yaml';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
@@ -9,6 +8,7 @@ import { protocolVersion } from '../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
+import { toYaml } from '../presentation/serialize.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -47,7 +47,7 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   const configFile = join(directory, 'quorate.yaml');
   write(
     configFile,
-    stringify({
+    toYaml({
       nats: token.servers,
       cluster: token.cluster,
       nkeySeedFile: seedFile,

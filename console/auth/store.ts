@@ -2,11 +2,13 @@
  * The folder of `quorate auth`: the deployment's record, the seeds, the authority, and the folder `nats/` for the hosts of the
  * NATS servers. Files are replaced as a whole, by one process at a time.
  */
+
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { createKeyPair } from '../../messaging/nats/nkeys.js';
+import { shellWord } from '../../messaging/text/shell-word.js';
 import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
 import { makeAuthority, makeServerCertificate } from './certificate.js';
 import {
@@ -163,7 +165,7 @@ export class AuthStore {
       if (isLeftBehind(path)) rmSync(path, { force: true });
       else if (performance.now() > deadline)
         throw new QuorateError('overloaded', `another process changes ${this.directory}`, {
-          remedy: `Wait for it. If no such command is running: rm ${path}`,
+          remedy: `Wait for it. If no such command is running: rm ${shellWord(path)}`,
         });
       else await sleep(lockPollMs);
     }

@@ -3,6 +3,7 @@
  * Spreadsheets turn texts that look like numbers, dates or formulas into those. An apostrophe at the beginning prevents this; it
  * is written here, and removed when reading.
  */
+import { CsvError, type Options, parse } from 'csv-parse/sync';
 import { invalidImport } from './invalid-import.js';
 
 export interface Row {
@@ -11,28 +12,52 @@ export interface Row {
   readonly cells: readonly string[];
 }
 
-/** Skips rows without any text. @throws QuorateError `import-invalid` if a quote is not closed */
-export function* readRows(text: string, separator: string, where: string): Generator<Row> {
-  const cell = new RegExp(`(?:"([^"]*(?:""[^"]*)*)"|([^${separator}\\n]*))(${separator}|\\n|$)`, 'y');
-  let line = 1;
-  let cells: string[] = [];
-  let begins = line;
-  while (cell.lastIndex < text.length || cells.length > 0) {
-    const [, quoted, plain = '', end] = cell.exec(text) ?? [];
-    if (plain.startsWith('"'))
-      throw invalidImport(
-        `${where}: line ${line}: a quote is not closed, or text follows it`,
-        'Write a quote within quotes twice: "".',
-      );
-    cells.push(quoted?.replaceAll('""', '"') ?? plain);
-    if (quoted?.includes('\n') === true) line += quoted.split('\n').length - 1;
-    if (end === separator) continue;
-    if (cells.some((each) => each.trim() !== '')) yield { line: begins, cells };
-    cells = [];
-    line += 1;
-    begins = line;
-    if (end === '') return;
+/** Quotes within a cell that does not begin with one are text, as in `19" rack` and `="0815"`. */
+const dialect: Options = { record_delimiter: '\n', relax_column_count: true, relax_quotes: true, ltrim: true };
+
+/** The cells of the row with which `text` begins; empty if it is not a row with this separator. */
+export function firstRow(text: string, separator: string): readonly string[] {
+  try {
+    return parse(text, { ...dialect, delimiter: separator, to: 1 })[0] ?? [];
+  } catch {
+    return [];
   }
+}
+
+/**
+ * Calls `take` with each row that has any text. `text` begins with the line `firstLine` of its file.
+ * @throws QuorateError `import-invalid` if a quote is not closed
+ */
+export function readRows(
+  text: string,
+  { separator, where, firstLine }: { readonly separator: string; readonly where: string; readonly firstLine: number },
+  take: (row: Row) => void,
+): void {
+  let line = firstLine;
+  const badQuote = (): Error =>
+    invalidImport(
+      `${where}: line ${line}: a quote is not closed, or text follows it`,
+      'Write a quote within quotes twice: "".',
+    );
+  const onRecord = (wrapped: unknown): null => {
+    // With `raw`, the library wraps each record, which its types do not express.
+    const { record: cells, raw } = wrapped as { readonly record: readonly string[]; readonly raw: string };
+    // With `relax_quotes`, the library accepts `"a"b` too, and returns it with its quotes.
+    if (cells.some((cell) => cell.startsWith('"') && !raw.includes(quoted(cell)))) throw badQuote();
+    if (cells.some((cell) => cell.trim() !== '')) take({ line, cells });
+    for (const cell of cells) if (cell.includes('\n')) line += cell.split('\n').length - 1;
+    line += 1;
+    return null;
+  };
+  try {
+    parse(text, { ...dialect, delimiter: separator, raw: true, on_record: onRecord });
+  } catch (error) {
+    throw error instanceof CsvError ? badQuote() : error;
+  }
+}
+
+function quoted(cell: string): string {
+  return `"${cell.replaceAll('"', '""')}"`;
 }
 
 /** Another common way to mark text: ="0815". */
@@ -46,7 +71,7 @@ export function textIn(cell: string | undefined): string | undefined {
 }
 
 export function writeRow(cells: readonly string[]): string {
-  return `${cells.map((cell) => (/[",;\t\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(',')}\r\n`;
+  return `${cells.map((cell) => (/[",;\t\n]/.test(cell) ? quoted(cell) : cell)).join(',')}\r\n`;
 }
 
 /** A cell that every spreadsheet shows as this text. */

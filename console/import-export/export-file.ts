@@ -3,14 +3,15 @@
  * JSON is one object with one entity per line. YAML is a stream of documents, the header first, so that large files can be read
  * and written in pieces. CSV is a table without a header document.
  */
-import { stringify } from 'yaml';
+
 import * as z from 'zod';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
+import { toJson, toYaml } from '../presentation/serialize.js';
 import { specValues } from '../presentation/spec-values.js';
-import { exactNumber, invisibleCause, parseYaml } from '../typed-yaml.js';
+import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { tableOf } from './write-table.js';
 
@@ -69,15 +70,15 @@ export function* writeExport({ head, entities }: ExportFile, syntax: ExportSynta
   if (syntax === 'json') {
     yield `${JSON.stringify(head, null, 2).slice(0, -2)},\n  "entities": [`;
     for (const [at, piece] of pieces(entities).entries())
-      yield `${at === 0 ? '' : ','}\n    ${piece.map((entity) => JSON.stringify(entity)).join(',\n    ')}`;
+      yield `${at === 0 ? '' : ','}\n    ${piece.map((entity) => toJson(entity)).join(',\n    ')}`;
     yield `${entities.length === 0 ? '' : '\n  '}]\n}\n`;
   } else if (syntax === 'csv') {
     const { header, row } = tableOf(entities);
     yield header;
     for (const piece of pieces(entities)) yield piece.map(row).join('');
   } else {
-    yield stringify(head);
-    for (const piece of pieces(entities)) yield piece.map((entity) => `---\n${stringify(entity)}`).join('');
+    yield toYaml(head);
+    for (const piece of pieces(entities)) yield piece.map((entity) => `---\n${toYaml(entity)}`).join('');
   }
 }
 
@@ -88,15 +89,19 @@ function pieces(entities: readonly Entity[]): readonly (readonly Entity[])[] {
 
 /** Returns the documents of a file: one for JSON, one or more for YAML. @throws QuorateError `import-invalid` */
 export function parseFile(text: string, where: string): readonly unknown[] {
+  if (/^\s*[{[]/.test(text)) return [parseJson(text, where)];
   try {
-    if (/^\s*[{[]/.test(text)) {
-      const value: unknown = JSON.parse(text);
-      // Our own exports contain exact numbers, so skip the slower check of each number.
-      return [isExport([value]) ? value : JSON.parse(text, exactNumber)];
-    }
-    // In YAML, `---` at the beginning of a line always starts a document, because text would be indented.
-    const documents = text.split(/^---(?=\s|$).*\n?/m).filter((document) => /^\s*[^\s#]/m.test(document));
-    return documents.map((document) => parseYaml(document));
+    return Array.from(yamlDocuments(text, { hasRoles: true }), ({ value }) => value).filter((value) => value !== null);
+  } catch (error) {
+    throw yamlError(error, text, where, 'import-invalid');
+  }
+}
+
+function parseJson(text: string, where: string): unknown {
+  try {
+    const value: unknown = JSON.parse(text);
+    // Our own exports contain exact numbers, so skip the slower check of each number.
+    return isExport([value]) ? value : JSON.parse(text, exactNumber);
   } catch (error) {
     const reason = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
     throw (

@@ -3,8 +3,9 @@
  *
  * The file is one object of lists: `identities`, `edgeRouters`, `services`, `servicePolicies`, `edgeRouterPolicies`,
  * `serviceEdgeRouterPolicies`, and others that have no counterpart here. It contains no ids and no times: roles refer to entities
- * as `@name`, and the ids here are derived from the names. An import never grants more access than before: a role without a match
- * is dropped, which can only narrow a policy, and policies with posture checks are left out.
+ * as `@name`, and the ids here are derived from the names. A role without a match is dropped, which can only narrow a
+ * policy, and policies that name posture checks are left out. But OpenZiti's exporter (1.3.0 to 2.0.3) writes no policy's posture
+ * checks, so an import of a file that has any may grant more access than before.
  */
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
@@ -102,12 +103,16 @@ const attributePattern = /^[A-Za-z0-9_.:-]{1,64}$/;
 const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 const tagValueLengthMax = 1_024;
 const rolesMax = 256;
+const droppedTagsNamedMax = 20;
 
 export function isOpenZiti(documents: readonly unknown[]): boolean {
   const [only, ...others] = documents;
   if (others.length > 0 || typeof only !== 'object' || only === null || Array.isArray(only)) return false;
-  return withCounterpart.some((key) => key in only) || Object.keys(withoutCounterpart).some((key) => key in only);
+  return openZitiKeys.some((key) => key in only);
 }
+
+/** The keys at the top of an export. */
+export const openZitiKeys: readonly string[] = [...withCounterpart, ...Object.keys(withoutCounterpart)];
 
 /** @throws QuorateError `import-invalid` if a list does not have OpenZiti's form */
 export function readOpenZiti(documents: readonly unknown[], where: string): Source {
@@ -166,7 +171,13 @@ class Translation {
         this.#notes.push(`${key} (${Array.isArray(value) ? value.length : 'not a list'}) is not known, and left out`);
     for (const [was, is] of this.#renamedAttributes)
       this.#notes.push(`the role attribute "${was}" is called ${is} here, in all entities`);
+    const routers = this.#list('edgeRouters', edgeRouterSchema);
+    if (routers.length > 0 && routers.every(({ cost }) => cost == null))
+      this.#notes.push(
+        "OpenZiti's exporter omits the cost of routers, so it is 0: set it with `quorate model update router NAME --set cost=N`",
+      );
     return {
+      mayWidenAccess: this.#list('postureChecks', z.unknown()).length > 0 ? true : undefined,
       title: 'an export of OpenZiti',
       wanted: this.#wanted,
       leftOut: this.#leftOut,
@@ -258,7 +269,7 @@ class Translation {
     }
     if (this.#list('postureChecks', z.unknown()).length > 0)
       this.#notes.push(
-        'the file holds posture checks, and some versions of OpenZiti do not write which policies ask for them: look at the policies before you rely on them',
+        'the file has posture checks, but OpenZiti does not export which policies require them: the imported policies may grant more access than before',
       );
   }
 
@@ -347,13 +358,18 @@ class Translation {
 
   #tags(kind: string, name: string, tags: Readonly<Record<string, unknown>>): Record<string, string> {
     const taken: Record<string, string> = {};
+    const dropped: string[] = [];
     for (const [key, value] of Object.entries(tags)) {
       const text = typeof value === 'object' ? JSON.stringify(value) : String(value);
       const fits = tagKeyPattern.test(key) && key !== '__proto__' && text.length <= tagValueLengthMax;
       if (value === null) continue;
-      if (fits && !/\p{Cc}/u.test(text) && Object.keys(taken).length < 64) taken[key] = text;
-      else this.#change(kind, name, `without the tag ${JSON.stringify(key)}, which does not fit here`);
+      if (fits && !/\p{Cc}/u.test(text) && text.isWellFormed() && Object.keys(taken).length < 64) taken[key] = text;
+      else dropped.push(key);
     }
+    for (const key of dropped.slice(0, droppedTagsNamedMax))
+      this.#change(kind, name, `without the tag ${JSON.stringify(key)}, which does not fit here`);
+    if (dropped.length > droppedTagsNamedMax)
+      this.#change(kind, name, `without ${dropped.length - droppedTagsNamedMax} more tags, which do not fit here`);
     return taken;
   }
 }

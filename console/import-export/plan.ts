@@ -12,6 +12,8 @@ export interface Wanted {
   readonly spec: Readonly<Record<string, unknown>>;
   /** The whole entity, with version and times, from a Quorate export; null: they start anew. */
   readonly entity: Entity | null;
+  /** The entity's line in the file, if that is known. */
+  readonly line?: number;
 }
 
 /** An entity of the file that is left out or changed by the import, with the reason. */
@@ -31,6 +33,8 @@ export interface Source {
   readonly changed: readonly Remark[];
   /** Remarks about the file as a whole. */
   readonly notes: readonly string[];
+  /** Set if the policies of the file may have had conditions that the file does not show. */
+  readonly mayWidenAccess?: true;
   /** Hash of all entities in a Quorate export. */
   readonly entitiesSha256: string | null;
 }

@@ -10,68 +10,7 @@ import { type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
 import type { Remark, Source, Wanted } from './plan.js';
-
-const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;
-type Separator = keyof typeof separators;
-
-/** The field that a column contains. */
-type Meaning =
-  | { readonly what: 'kind' | 'id' | 'name' }
-  | { readonly what: 'field'; readonly field: string }
-  | { readonly what: 'tag'; readonly key: string };
-
-interface Header {
-  readonly line: number;
-  readonly separator: Separator;
-  readonly titles: readonly string[];
-  readonly meanings: readonly (Meaning | null)[];
-}
-
-/** The header may follow a title, a date or an author. */
-const headerRowsMax = 20;
-const headerCharactersMax = 65_536;
-
-const allFields = [...new Set(Object.values(specFields).flatMap(Object.keys))];
-const simplified = (title: string): string => title.toLowerCase().replaceAll(/[\s_-]/g, '');
-const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
-  ...(['kind', 'id', 'name'] as const).map((what) => [what, { what }] as const),
-  ...allFields.map((field) => [simplified(field), { what: 'field', field }] as const),
-]);
-
-function meaningOf(title: string): Meaning | null {
-  const [, key] = /^tags?[.:\s]\s*([A-Za-z0-9_.:/-]{1,128})$/i.exec(title) ?? [];
-  return key === undefined ? (words.get(simplified(title)) ?? null) : { what: 'tag', key };
-}
-
-/** The row whose names explain the most columns; null if the text is not a table of entities. */
-function findHeader(text: string): Header | null {
-  const beginning = text.slice(0, headerCharactersMax);
-  let best: Header | null = null;
-  for (const separator of Object.keys(separators) as Separator[]) {
-    for (const [at, line] of beginning.split('\n', headerRowsMax).entries()) {
-      const titles = line.split(separator).map((title) =>
-        title
-          .trim()
-          .replace(/^"(.*)"$/, '$1')
-          .trim(),
-      );
-      const meanings = titles.map(meaningOf);
-      const known = count(meanings);
-      const isNamed = meanings.some((meaning) => meaning?.what === 'name' || meaning?.what === 'id');
-      if (isNamed && known > count(best?.meanings ?? [])) best = { line: at + 1, separator, titles, meanings };
-    }
-  }
-  return best;
-}
-
-/** Recognises a table by a header with at least two known columns. */
-export function isTable(text: string): boolean {
-  return count(findHeader(text)?.meanings ?? []) >= 2;
-}
-
-function count(meanings: readonly (Meaning | null)[]): number {
-  return meanings.filter((meaning) => meaning !== null).length;
-}
+import { columnsOf, findHeader, type Header, separators } from './table-header.js';
 
 /**
  * @param kind of every row, if the table has no column for it
@@ -85,7 +24,8 @@ export function readTable(text: string, where: string, kind: string | undefined)
       'Write a row with `name` above the entities, and beside it kind, id, roleAttributes or another field.',
     );
   const table = new Table(header, where, kind);
-  for (const row of readRows(text, header.separator, where)) if (row.line > header.line) table.take(row);
+  const { separator, offset, line: firstLine } = header;
+  readRows(text.slice(offset), { separator, where, firstLine }, (row) => table.take(row));
   return table.source();
 }
 
@@ -97,15 +37,21 @@ class Table {
   readonly #changed: Remark[] = [];
   /** The line of each id and name. */
   readonly #lines = new Map<string, number>();
+  /** Rows that repeat the header, as in files that were appended to each other. */
+  readonly #repeatedHeaders: number[] = [];
+  /** The last row, if it could be a row of totals. */
+  #sum: { readonly line: number; readonly name: string } | null = null;
 
   constructor(header: Header, where: string, kind: string | undefined) {
     this.#header = header;
     this.#where = where;
     this.#kind = kind;
-    const known = header.meanings.map((meaning) => JSON.stringify(meaning));
-    const twice = header.titles[known.findIndex((each, at) => each !== 'null' && known.indexOf(each) !== at)];
-    if (twice !== undefined)
-      this.#refuse(header.line, `there are two columns "${twice}"`, 'Delete or rename one of them.');
+    const seen = new Set<string>();
+    for (const [at, meaning] of header.meanings.entries()) {
+      if (meaning !== null && seen.has(JSON.stringify(meaning)))
+        this.#refuse(header.line, `there are two columns "${header.titles[at]}"`, 'Delete or rename one of them.');
+      seen.add(JSON.stringify(meaning));
+    }
     const saysKind = header.meanings.some((meaning) => meaning?.what === 'kind');
     if (!saysKind && kind === undefined)
       this.#refuse(
@@ -116,6 +62,8 @@ class Table {
   }
 
   take({ line, cells }: Row): void {
+    if (line === this.#header.line || this.#isHeader({ line, cells })) return;
+    this.#refuseStrayLine({ line, cells });
     const surplus = cells.findIndex((cell, at) => at >= this.#header.titles.length && textIn(cell) !== undefined);
     if (surplus >= 0)
       this.#refuse(
@@ -138,11 +86,52 @@ class Table {
           `${JSON.stringify(text)} holds a line break or a control character`,
           'Write it in one line.',
         );
+      if (roundedNumber.test(cells[at] ?? '') && meaning.what !== 'field')
+        this.#refuse(
+          line,
+          `"${text}" looks like a long number that a spreadsheet has rounded`,
+          `Format the column as text, and enter the value again. If it is correct, write '${text}.`,
+        );
       if (meaning.what === 'tag') tags[meaning.key] = text;
       else if (meaning.what === 'field') spec[meaning.field] = this.#value(meaning.field, text, line);
       else given[meaning.what] = text;
     }
     this.#add(line, given, tags, spec);
+  }
+
+  /** Whether the row repeats the header. Any other header is refused, because the columns below it would be misread. */
+  #isHeader({ line, cells }: Row): boolean {
+    const { titles, meanings, known } = this.#header;
+    const kindAt = meanings.findIndex((meaning) => meaning?.what === 'kind');
+    if (Object.hasOwn(specFields, cells[kindAt]?.trim().toLowerCase() ?? '')) return false;
+    const columns = columnsOf(cells);
+    if (columns === null) return false;
+    const isSame = titles.every((title, at) => title.toLowerCase() === (columns.titles[at] ?? '').toLowerCase());
+    if (isSame && columns.known === known && titles.length > 1) {
+      this.#repeatedHeaders.push(line);
+      return true;
+    }
+    if (!isSame && columns.known < 2) return false;
+    return this.#refuse(
+      line,
+      `this row looks like a second header, after the one in line ${this.#header.line}`,
+      'Delete the row, or put each table into a file of its own. If it is an entity, add a column `kind`.',
+    );
+  }
+
+  /** Refuses a line that would become an entity with its whole text as the name. */
+  #refuseStrayLine({ line, cells }: Row): void {
+    const [first = '', ...others] = cells;
+    if (others.some((cell) => cell.trim() !== '')) return;
+    if (/^(?:#\s|\/\/|```)/.test(first))
+      this.#refuse(line, 'this row looks like a comment or markup, which a table cannot have', 'Delete the row.');
+    const other = Object.entries(separators).find(([each]) => each !== this.#header.separator && first.includes(each));
+    if (other !== undefined && others.length === 0 && this.#header.titles.length > 1)
+      this.#refuse(
+        line,
+        `this row is separated by ${other[1]}, but the header by ${separators[this.#header.separator]}`,
+        'Use the same separator in all rows.',
+      );
   }
 
   #add(
@@ -152,7 +141,7 @@ class Table {
     spec: Readonly<Record<string, unknown>>,
   ): void {
     const kind = given.kind?.toLowerCase() ?? '';
-    const fields = specFields[kind];
+    const fields = Object.hasOwn(specFields, kind) ? specFields[kind] : undefined;
     if (fields === undefined)
       return this.#refuse(
         line,
@@ -181,9 +170,9 @@ class Table {
         this.#refuse(line, `line ${before} has a ${key} already`, 'Correct one of the two rows, or delete it.');
       this.#lines.set(key, line);
     }
-    if (sumName.test(name))
-      this.#changed.push({ kind, name, why: `line ${line} looks like the sum of the rows above: if it is, delete it` });
-    this.#wanted.push({ kind, id, name, tags, spec, entity: null });
+    const saysKind = this.#header.meanings.some((meaning) => meaning?.what === 'kind');
+    this.#sum = sumName.test(name) && !saysKind ? { line, name } : null;
+    this.#wanted.push({ kind, id, name, tags, spec, entity: null, line });
   }
 
   #idFrom(kind: string, name: string): string {
@@ -199,6 +188,15 @@ class Table {
   #value(field: string, text: string, line: number): unknown {
     const type = typeOfField(field);
     if (type === 'texts') return text.split(/[\s,;|]+/).filter((each) => each !== '');
+    // Thousands and decimals are written with opposite signs in different countries.
+    if (type === 'number' && /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/.test(text))
+      this.#refuse(
+        line,
+        `${field} is "${text}", which is ambiguous: the separator may mark thousands or decimals`,
+        `Write it without a separator: ${text.replace(/[.,]/, '')} or ${Number(text.replace(',', '.'))}.`,
+      );
+    if (type === 'number' && /^\d{1,3}(?:[\s'’]\d{3})+$/.test(text)) return Number(text.replaceAll(/\D/g, ''));
+    if (type === 'number' && /^\d+,0+$/.test(text)) return Number.parseInt(text, 10);
     const digit = type === 'boolean' && /^[01]$/.test(text);
     const value = digit ? text === '1' : specValue(field, text);
     const wants = type === 'boolean' ? 'yes or no' : type === 'number' ? 'a whole number' : null;
@@ -207,7 +205,14 @@ class Table {
   }
 
   source(): Source {
+    if (this.#sum !== null)
+      this.#refuse(
+        this.#sum.line,
+        `the last row, "${this.#sum.name}", looks like the sum of the rows above`,
+        'Delete it. If it is an entity, move it up, or add a column `kind`.',
+      );
     const { line, separator, titles, meanings } = this.#header;
+    const repeated = this.#repeatedHeaders.map((each) => `line ${each} repeats the header, and is skipped`);
     const columns = titles.flatMap((title, at) => {
       const meaning = meanings[at] ?? null;
       if (title === '') return [];
@@ -221,7 +226,7 @@ class Table {
       wanted: this.#wanted,
       leftOut: [],
       changed: this.#changed,
-      notes: columns,
+      notes: [...columns, ...repeated],
       entitiesSha256: null,
     };
   }
@@ -231,8 +236,11 @@ class Table {
   }
 }
 
+/** How spreadsheets save numbers of more than eleven digits, such as serial numbers. */
+const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
+
 /** Usual names of a spreadsheet's row of totals. A router may have such a name, too. */
-const sumName = /^(grand |sub)?(totals?|sum|summe|gesamt)$/i;
+const sumName = /^(grand |sub)?(totals?|sum|summe|gesamt):?$/i;
 
 const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);
 

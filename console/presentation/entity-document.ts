@@ -1,7 +1,7 @@
 /**
  * Reads and writes entities as YAML, and computes what an edited text changes. Pure; shared by the command line and the console.
  */
-import { parseAllDocuments, stringify } from 'yaml';
+
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import {
@@ -12,15 +12,16 @@ import {
   entityNameSchema,
 } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
-import { asTyped, invisibleCause } from '../typed-yaml.js';
-import { asText, specValues } from './spec-values.js';
+import { yamlDocuments, yamlError } from '../typed-yaml.js';
+import { toYaml } from './serialize.js';
+import { asNumber, asText, specValues } from './spec-values.js';
 
 /** One document of a file. Times set by the controllers (createdAt, updatedAt) are accepted and ignored. */
 const documentSchema = z.strictObject({
   kind: entityKindSchema.optional(),
   id: z.preprocess(asText, entityIdSchema.optional()).optional(),
   name: z.preprocess(asText, entityNameSchema.optional()).optional(),
-  version: z.int().min(1).optional(),
+  version: z.preprocess(asNumber, z.int().min(1).optional()).optional(),
   tags: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])).optional(),
   spec: z.record(z.string(), z.unknown()).optional(),
   createdAt: z.unknown().optional(),
@@ -28,6 +29,8 @@ const documentSchema = z.strictObject({
 });
 export type EntityDocument = Omit<z.infer<typeof documentSchema>, 'tags'> & {
   readonly tags?: Readonly<Record<string, string | null>>;
+  /** The line at which the document begins; absent if it comes from flags. */
+  readonly line?: number;
 };
 
 /** @throws QuorateError `invalid-config` with `where` and the problem. */
@@ -35,29 +38,22 @@ export function parseDocuments(source: string, where: string): readonly EntityDo
   try {
     return documentsIn(source, where);
   } catch (error) {
-    throw invisibleCause(source, where) ?? error;
+    throw yamlError(error, source, where);
   }
 }
 
 function documentsIn(source: string, where: string): readonly EntityDocument[] {
-  const documents = parseAllDocuments(source, asTyped);
-  const parsed = ('empty' in documents ? [] : documents).flatMap((document, index) => {
-    const [problem] = document.errors;
-    if (problem !== undefined)
-      throw invalid(
-        `${where} is not valid YAML: ${problem.message.split('\n')[0]}`,
-        /[[,]\s*#/.test(source)
-          ? 'Quote values that begin with #, as in ["#public"]. Otherwise YAML reads them as comments.'
-          : undefined,
-      );
-    const content: unknown = document.toJS();
-    // Behind a last `---`, for example.
-    if (content === null) return [];
-    const result = documentSchema.safeParse(content, plainWords);
-    if (result.success) return typedFields(result.data);
-    const at = documents.length > 1 ? `, document ${index + 1}` : '';
-    throw invalid(`${where}${at}: ${firstProblem(result.error, 'the document')}`);
-  });
+  const parsed: EntityDocument[] = [];
+  for (const { value, lineOf } of yamlDocuments(source, { hasRoles: true })) {
+    // A document is empty after a last `---`, for example.
+    if (value === null) continue;
+    const result = documentSchema.safeParse(value, plainWords);
+    if (!result.success) {
+      const line = lineOf(result.error.issues[0]?.path.map(String));
+      throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}`);
+    }
+    parsed.push({ ...typedFields(result.data), line: lineOf() });
+  }
   if (parsed.length === 0) throw invalid(`${where} is empty`);
   return parsed;
 }
@@ -74,21 +70,17 @@ function textTags(tags: Readonly<Record<string, unknown>>): Record<string, strin
   return Object.fromEntries(Object.entries(tags).map(([key, value]) => [key, value === null ? null : String(value)]));
 }
 
-function invalid(message: string, remedy?: string): QuorateError {
+function invalid(message: string): QuorateError {
   return new QuorateError('invalid-config', message, {
     remedy:
-      remedy ??
       'An entity is written as kind, id, name, tags and spec; `quorate model get KIND NAME` prints one in that form.',
   });
 }
 
 export function entityYaml(entity: Entity): string {
   const { createdAt, updatedAt, ...rest } = entity;
-  return stringify({
-    ...rest,
-    createdAt: new Date(createdAt).toISOString(),
-    updatedAt: new Date(updatedAt).toISOString(),
-  });
+  // The times need no quotes, because a reader that takes them for timestamps is right.
+  return `${toYaml(rest)}createdAt: ${new Date(createdAt).toISOString()}\nupdatedAt: ${new Date(updatedAt).toISOString()}\n`;
 }
 
 /**

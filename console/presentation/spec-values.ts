@@ -40,8 +40,10 @@ export function asText(given: unknown): unknown {
   return typeof given === 'number' || typeof given === 'boolean' ? String(given) : given;
 }
 
+/** Reads every form of a finite number that YAML has. */
 export function asNumber(given: unknown): unknown {
-  return typeof given === 'string' && /^[+-]?\d+(?:\.\d+)?(?:e\+?\d+)?$/i.test(given) ? Number(given) : given;
+  const number = /^(?:[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i;
+  return typeof given === 'string' && number.test(given) ? Number(given) : given;
 }
 
 export function asTruth(given: unknown): unknown {

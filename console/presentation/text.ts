@@ -24,6 +24,14 @@ export function harmless(text: string): string {
   return ascii.test(text) ? text : text.replace(harmful, ' ');
 }
 
+/** Like `harmless`, but keeps line breaks, tabs and whatever `kept` matches. `kept` must be one capturing group. */
+export function harmlessLines(text: string, kept = /([\n\t])/): string {
+  return text
+    .split(kept)
+    .map((part, at) => (at % 2 === 0 ? harmless(part) : part))
+    .join('');
+}
+
 /** The text as it is shown, with only those characters whose width all terminals agree on. */
 export function clean(text: string): string {
   return ascii.test(text) ? text : harmless(text).replace(unsettled, '').normalize('NFC');

@@ -1,5 +1,7 @@
 /** How to add a controller: the command for its machine, and how to join it once it runs. */
+
 import { leaderOf, membersOf } from '../../messaging/health/members.js';
+import { shellWord } from '../../messaging/text/shell-word.js';
 import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
@@ -16,7 +18,7 @@ export function NewController({ state }: { readonly state: State }) {
 function startCommand(state: State): string {
   const addresses = leaderOf(state)?.record.status.addresses ?? [];
   const nats = addresses.length === 0 ? 'URL' : addresses.join(',');
-  return `quorate node --id ID --data-dir DIR --cluster ${state.cluster} --nats ${nats}`;
+  return `quorate node --id ID --data-dir DIR --cluster ${state.cluster} --nats ${shellWord(nats)}`;
 }
 
 function stepLines(state: State, width: number): readonly Spans[] {

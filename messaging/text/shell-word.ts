@@ -1,4 +1,12 @@
-/** Quotes a word for a shell, so that commands in messages can be pasted whatever a path contains. */
+/** Characters that a terminal would obey or hide instead of showing them. */
+const invisible = /[\p{Cc}\p{Cf}\u2028\u2029]/u;
+
+/** Quotes a word for a shell, so that commands in messages can be pasted whatever a name or a path contains. */
 export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  // zsh expands a word that begins with `=`.
+  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word;
+  if (!invisible.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
+  const octal = (character: string): string =>
+    [...new TextEncoder().encode(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  return `$'${[...word].map((each) => (invisible.test(each) || /['\\]/.test(each) ? octal(each) : each)).join('')}'`;
 }

@@ -72,7 +72,7 @@ test.serial('SIGHUP and SIGTERM stop a command between two changes, with the exi
     ['SIGHUP', 129],
     ['SIGTERM', 143],
   ] as const) {
-    const file = fileOfServices(signal, 3_000);
+    const file = fileOfServices(signal, 1_000);
     const creating = await startQuorate(['model', 'create', '-f', file], { env: environment() });
     await creating.waitForLog('created');
     t.is((await creating.kill(signal)).code, code);

@@ -69,7 +69,7 @@ test('an entity without a counterpart is left out, with the reason', (t) => {
   t.regex(why(whole.changed, 'olga'), /administrator/);
   t.regex(why(whole.changed, 'edge-north'), /tunneler/);
   t.true(whole.notes.some((note) => /"night shift" is called night-shift-[0-9a-f]{8}/.test(note)));
-  t.true(whole.notes.some((note) => /posture checks, and some versions/.test(note)));
+  t.true(whole.notes.some((note) => /posture checks.*may grant more access/.test(note)));
   t.deepEqual(read({ identities: [], terminators: [{}, {}] }).notes, ['terminators (2) is not known, and left out']);
 });
 

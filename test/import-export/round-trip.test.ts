@@ -169,7 +169,7 @@ test.serial('an export of OpenZiti is shown first, and then imported', async (t)
   t.regex(plan.stdout, /new +3 routers, 3 services, 4 identities, 3 policies/);
   t.regex(plan.stdout, /auth policy: identities are not authenticated here\n +with a second factor/);
   t.regex(plan.stdout, /Nothing was changed/);
-  const done = await run(two, 'import', inDirectory('ziti.json'), '--yes');
+  const done = await run(two, 'import', inDirectory('ziti.json'), '--yes', '--i-understand', 'without-posture-checks');
   t.is(done.code, 0, done.stderr);
   t.regex(done.stdout, /✔ 13 imported/);
   t.regex((await run(two, 'import', inDirectory('ziti.json'), '--yes')).stdout, /✔ 0 imported.*, 13 already existed/);

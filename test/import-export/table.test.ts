@@ -2,7 +2,8 @@
 import test from 'ava';
 import { makeExport, writeExport } from '../../console/import-export/export-file.js';
 import { isSame } from '../../console/import-export/plan.js';
-import { isTable, readTable } from '../../console/import-export/table.js';
+import { readTable } from '../../console/import-export/table.js';
+import { isTable } from '../../console/import-export/table-header.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { Entity } from '../../messaging/index.js';
 
@@ -36,18 +37,33 @@ test('commas, semicolons and tabs; a title above the header, empty rows; each co
     `Unsere Router, Stand 2026;;;\n\n${saved(';')}\n;;;;;\n\n`,
     saved(',').replace('0815', '="0815"').replace('01067', "'01067"),
   ])
-    t.deepEqual(read(text, 'router').wanted, plain.wanted, text);
+    t.like(
+      read(text, 'router').wanted,
+      plain.wanted.map(({ line: _line, ...entity }) => entity),
+      text,
+    );
   t.true(isTable(saved(';')));
   t.false(isTable('kind: router\nname: a, id\n'));
 });
 
-test('the sum below a table is taken as its row says, and pointed out', (t) => {
-  const { wanted, changed } = read('id,cost\nedge-1,5\nTotal,5', 'router');
-  t.is(wanted.length, 2);
+test('quotes: a separator or a line break in a title, spaces before a quote, a quote within a cell', (t) => {
+  const specs = (text: string) => read(text, 'router').wanted.map(({ name, spec }) => [name, spec]);
+  const expected = [['edge-1', { disabled: false, noTraversal: true }]];
+  t.deepEqual(specs('name,"Street, city",disabled,noTraversal\nedge-1,"Main St, Bonn",no,yes'), expected);
+  t.deepEqual(specs('name;"Street;\ncity";disabled;noTraversal\nedge-1;19" rack;no;yes'), expected);
+  t.deepEqual(specs('name, "Street, city", disabled, noTraversal\nedge-1, "Main St, Bonn", no, yes'), expected);
+  t.deepEqual(specs('name\tnote\tcost\tdisabled\tnoTraversal\nedge-1\t\t\tno\tyes'), expected);
+  t.is(read('name\n"""a"" b"', 'service').wanted[0]?.name, '"a" b');
+});
+
+test('a repeated header is skipped and named; numbers that are clear are read', (t) => {
+  const { wanted, notes } = read('name;cost\na;12 000\nName;Cost\nb;5,0\nc;7.00', 'router');
   t.deepEqual(
-    changed.map(({ name, why }) => `${name}: ${why}`),
-    ['Total: line 3 looks like the sum of the rows above: if it is, delete it'],
+    wanted.map(({ spec }) => spec['cost']),
+    [12_000, 5, 7],
   );
+  t.true(notes.includes('line 3 repeats the header, and is skipped'));
+  t.is(read('kind,id,name\nservice,id,name\nservice,total,total').wanted.length, 2, 'rows with a kind are entities');
 });
 
 test('a row that makes no sense is refused with its line', (t) => {
@@ -63,6 +79,15 @@ test('a row that makes no sense is refused with its line', (t) => {
   t.regex(refused('kind,name\nrouter,a,b'), /"b" has no column/);
   t.regex(refused('kind,id,name\nrouter,a b,c'), /"a b" cannot be the id of a router/);
   t.regex(refused('a,b\n1,2'), /has no header/);
+  t.regex(refused('name;cost\na;1.000', 'router'), /line 2: cost is "1.000", which is ambiguous.* 1000 or 1\./);
+  t.regex(refused('name,cost\na,"12,000"', 'router'), /line 2: cost is "12,000", which is ambiguous/);
+  t.regex(refused('name,cost\na,1\n\ncost,name,disabled\n2,b,no', 'router'), /line 4: .* a second header/);
+  t.regex(refused('name\na\nname\nb', 'router'), /line 3: .* a second header/);
+  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: the last row, "Total", looks like the sum/);
+  t.regex(refused('name,cost\na,1\nb;2', 'router'), /line 3: this row is separated by semicolons/);
+  t.regex(refused('name,cost\n# spare routers\na,1', 'router'), /line 2: .* a comment/);
+  t.regex(refused('name,tags.sim\na,8.94902E+18', 'router'), /line 2: .* a spreadsheet has rounded/);
+  t.regex(refused('name,note\na,"two\nlines"\n"b"c,', 'router'), /line 4: a quote is not closed, or text follows it/);
 });
 
 test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {

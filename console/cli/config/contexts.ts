@@ -4,11 +4,11 @@
  */
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { firstProblem, plainWords } from '../../../messaging/text/schema-problem.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
+import { toYaml } from '../../presentation/serialize.js';
 import { invisibleCause, parseYaml } from '../../typed-yaml.js';
 import { userFolder } from '../../user-folders.js';
 import { didYouMean } from '../output/suggest.js';
@@ -86,7 +86,7 @@ export function readContexts(path: string): Contexts {
 export function writeContexts(path: string, { current, byName }: Contexts): void {
   const beside = `${path}.${process.pid}`;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(beside, stringify({ current, contexts: byName }), { mode: 0o600 });
+  writeFileSync(beside, toYaml({ current, contexts: byName }), { mode: 0o600 });
   renameSync(beside, path);
 }
 

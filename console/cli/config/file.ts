@@ -1,10 +1,9 @@
 /** Finds and reads the config file, and refuses unknown keys. Positions are kept, so that an error can name the line. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument, type YAMLMap } from 'yaml';
 import { QuorateError } from '../../../messaging/errors.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
-import { asTyped, invisibleCause } from '../../typed-yaml.js';
+import { singleYaml, yamlError } from '../../typed-yaml.js';
 import { userFolder } from '../../user-folders.js';
 import { didYouMean } from '../output/suggest.js';
 
@@ -42,42 +41,27 @@ export function loadConfigFile(path: string, knownKeys: ReadonlySet<string>): Co
   try {
     return configIn(text, path, knownKeys);
   } catch (error) {
-    throw invisibleCause(text, path) ?? error;
+    throw yamlError(error, text, path);
   }
 }
 
 function configIn(text: string, path: string, knownKeys: ReadonlySet<string>): ConfigFile {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { ...asTyped, lineCounter: lines, prettyErrors: false });
-  const problem = document.errors[0];
-  if (problem !== undefined) {
-    const at = lines.linePos(problem.pos[0]);
-    throw invalid(`${path}:${at.line}: not valid YAML: ${problem.message}`, 'Correct the line that is named.');
-  }
-  const whereOf = (offset: number | undefined): string =>
-    offset === undefined ? path : `${path}:${lines.linePos(offset).line}`;
-  if (document.contents !== null && !isMap(document.contents)) {
-    if (isScalar(document.contents) && document.contents.value === null) return emptyFile(path);
+  const document = singleYaml(text);
+  const settings = document.value ?? {};
+  if (!isMapping(settings))
     throw invalid(
       `${path}: must be a YAML mapping of settings`,
       'Write it as `key: value` lines, for example `cluster: demo`.',
     );
-  }
-  if (document.contents !== null) refuseUnknownKeys(document.contents, '', knownKeys, whereOf);
-  return {
-    path,
-    title: titleOf(path),
-    context: null,
-    get: (key) => valueAt(document, key),
-    where: (key) => {
-      const node: unknown = document.getIn(key.split('.'), true);
-      return whereOf(isNode(node) ? node.range?.[0] : undefined);
-    },
-  };
+  const where = (key: string): string => `${path}:${document.lineOf(key.split('.'))}`;
+  refuseUnknownKeys(settings, '', knownKeys, where);
+  return { path, title: titleOf(path), context: null, get: (key) => valueAt(settings, key), where };
 }
 
-function emptyFile(path: string): ConfigFile {
-  return { path, title: titleOf(path), context: null, get: () => undefined, where: () => path };
+type Mapping = Readonly<Record<string, unknown>>;
+
+function isMapping(value: unknown): value is Mapping {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Add `./` to a file in the current folder, so that it reads as a path. */
@@ -85,33 +69,29 @@ function titleOf(path: string): string {
   return path.includes('/') ? path : `./${path}`;
 }
 
-function valueAt(document: Document.Parsed, key: string): unknown {
-  const node: unknown = document.getIn(key.split('.'), true);
-  const value: unknown = isNode(node) ? node.toJS(document) : node;
+function valueAt(settings: Mapping, key: string): unknown {
+  const value = key
+    .split('.')
+    .reduce<unknown>((inside, name) => (isMapping(inside) ? inside[name] : undefined), settings);
   // YAML removes ordinary spaces around a word; remove no-break spaces too.
   return typeof value === 'string' ? value.trim() : (value ?? undefined);
 }
 
 function refuseUnknownKeys(
-  map: YAMLMap,
+  settings: Mapping,
   prefix: string,
   known: ReadonlySet<string>,
-  whereOf: (offset: number | undefined) => string,
+  where: (key: string) => string,
 ): void {
-  for (const pair of map.items) {
-    const name = isScalar(pair.key) ? String(pair.key.value) : '?';
+  for (const [name, value] of Object.entries(settings)) {
     const key = `${prefix}${name}`;
     if (known.has(key)) continue;
     if ([...known].some((each) => each.startsWith(`${key}.`))) {
-      if (isMap(pair.value)) {
-        refuseUnknownKeys(pair.value, `${key}.`, known, whereOf);
-        continue;
-      }
-      if (isScalar(pair.value) && pair.value.value === null) continue;
+      if (isMapping(value)) refuseUnknownKeys(value, `${key}.`, known, where);
+      if (isMapping(value) || value === null) continue;
     }
-    const offset = isScalar(pair.key) ? pair.key.range?.[0] : undefined;
     throw invalid(
-      `${whereOf(offset)}: there is no setting "${key}"`,
+      `${where(key)}: there is no setting "${key}"`,
       didYouMean(key, [...known]) ?? 'docs/cli.md lists the keys of the config file.',
     );
   }

@@ -72,7 +72,11 @@ export const path: z.ZodType<string> = anyText.transform((given) =>
 export function integer(min: number, max: number): z.ZodType<number> {
   const error = `must be a whole number from ${min} to ${max}`;
   const fromText = (raw: unknown): unknown =>
-    typeof raw === 'string' && /^[+-]?\d+$/.test(raw.trim()) ? Number(raw) : raw;
+    typeof raw === 'string' &&
+    /^(?:[+-]?\d+(?:\.0*)?(?:e\+?\d+)?|0x[\da-f]+|0o[0-7]+)$/i.test(raw.trim()) &&
+    !/^\d+\.000$/.test(raw.trim())
+      ? Number(raw)
+      : raw;
   return z.preprocess(fromText, z.int({ error }).min(min, error).max(max, error));
 }
 

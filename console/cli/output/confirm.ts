@@ -2,6 +2,7 @@
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
+import { harmless } from '../../presentation/text.js';
 import type { Output } from './output.js';
 
 export interface Confirmation {
@@ -26,8 +27,9 @@ export async function confirm(
       remedy: `Run it in a terminal, or give ${inScript} if you are sure.`,
     });
   }
-  const typed = await ask(out, `Type ${out.style('bold', word, out.io.stderr)} to ${purpose}: `, signal);
-  if (typed === word) return;
+  const shown = harmless(word).trim();
+  const typed = await ask(out, `Type ${out.style('bold', shown, out.io.stderr)} to ${harmless(purpose)}: `, signal);
+  if (typed === word || typed === shown) return;
   throw new QuorateError('not-confirmed', 'the name does not match; nothing was changed', {
     remedy: `Run it again, and type exactly ${word}.`,
   });

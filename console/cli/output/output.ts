@@ -3,9 +3,9 @@
  * contains nothing but JSON.
  */
 import { styleText } from 'node:util';
-import { stringify } from 'yaml';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { clean, wrap } from '../../presentation/text.js';
+import { toJson, toYaml } from '../../presentation/serialize.js';
+import { clean, harmless, harmlessLines, wrap } from '../../presentation/text.js';
 
 export interface Stream {
   write(text: string): unknown;
@@ -28,6 +28,10 @@ export interface Io {
 export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';
 
 const formats = { good: 'green', warn: 'yellow', bad: 'red', dim: 'dim', bold: 'bold', accent: 'cyan' } as const;
+
+/** Line breaks, tabs, and the escape sequences of `formats`. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern is about escape sequences
+const layoutAndStyles = /([\n\t]|\u001b\[(?:1|2|22|3[12369])m)/;
 
 /** `text`: tables and sentences. `wide`: the same, without cutting. `name`: only the names from a table. */
 export type OutputFormat = 'text' | 'json' | 'yaml' | 'wide' | 'name';
@@ -89,38 +93,51 @@ export class Output {
   }
 
   style(style: Style, text: string, stream: Stream = this.#io.stdout): string {
-    if (this.#noColor || stream.isTTY !== true || this.#io.env['TERM'] === 'dumb') return text;
+    if (!this.#hasColors(stream)) return text;
     return styleText(formats[style], text, { validateStream: false });
   }
 
+  #hasColors(stream: Stream): boolean {
+    return !this.#noColor && stream.isTTY === true && this.#io.env['TERM'] !== 'dumb';
+  }
+
+  /** Text may come from a file or from the network, so it must not control the terminal. */
+  #asText(text: string, stream: Stream): string {
+    return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
+  }
+
   print(text: string): void {
-    this.#io.stdout.write(`${text}\n`);
+    this.#io.stdout.write(`${this.#asText(text, this.#io.stdout)}\n`);
   }
 
   /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */
   redraw(lines: readonly string[]): void {
     const shown = lines.slice(0, Math.max(1, (this.#io.stdout.rows ?? 24) - 1));
-    this.#io.stdout.write(`\u001b[H${shown.map((line) => `${line}\u001b[K\n`).join('')}\u001b[J`);
+    this.#io.stdout.write(
+      `\u001b[H${shown.map((line) => `${this.#asText(line, this.#io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
+    );
   }
 
   /** Prints a single document, indented for readability. */
   printJson(value: unknown): void {
-    this.#io.stdout.write(this.format === 'yaml' ? yaml(value) : `${JSON.stringify(value, null, 2)}\n`);
+    this.#io.stdout.write(this.format === 'yaml' ? toYaml(value) : `${toJson(value, 2)}\n`);
   }
 
   /** Prints one of several documents; as JSON, each takes one line. */
   printJsonLine(value: unknown): void {
-    this.#io.stdout.write(this.format === 'yaml' ? `---\n${yaml(value)}` : `${JSON.stringify(value)}\n`);
+    this.#io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(value)}` : `${toJson(value)}\n`);
   }
 
   /** Prints additional information on stderr; not with --quiet or --json. */
   note(text: string): void {
-    if (!this.quiet && !this.json) this.#io.stderr.write(`${text}\n`);
+    if (!this.quiet && !this.json) this.#io.stderr.write(`${this.#asText(text, this.#io.stderr)}\n`);
   }
 
   warn(text: string): void {
     if (this.json) return;
-    this.#io.stderr.write(`${this.style('warn', 'warning:', this.#io.stderr)} ${text}\n`);
+    this.#io.stderr.write(
+      `${this.style('warn', 'warning:', this.#io.stderr)} ${this.#asText(text, this.#io.stderr)}\n`,
+    );
   }
 
   /** Prints an error on stderr: as text, or with --json as an object. */
@@ -128,7 +145,7 @@ export class Output {
     const error = toQuorateError(thrown);
     const { stderr } = this.#io;
     if (this.json) {
-      stderr.write(`${JSON.stringify({ error: error.toWire() })}\n`);
+      stderr.write(`${toJson({ error: error.toWire() })}\n`);
       return;
     }
     const width = stderr.isTTY === true ? (stderr.columns ?? 80) : 1000;
@@ -146,8 +163,9 @@ export class Output {
   }
 
   /** Waits for `work`. After a second, a progress line names what is awaited. */
-  async during<T>(what: string, work: Promise<T>): Promise<T> {
+  async during<T>(awaited: string, work: Promise<T>): Promise<T> {
     if (this.quiet || this.json) return work;
+    const what = harmless(awaited);
     const { stderr } = this.#io;
     const began = performance.now();
     const draw = (): void => {
@@ -172,11 +190,6 @@ export class Output {
       }
     }
   }
-}
-
-/** Writes repeated objects in full, because not every YAML reader understands aliases. */
-function yaml(value: unknown): string {
-  return stringify(value, { aliasDuplicateObjects: false });
 }
 
 function debugText(error: QuorateError): string {

@@ -5,6 +5,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { createApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { openConnection } from '../../../../messaging/nats/connection.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import {
   type Deployment,
   type ManagedRole,
@@ -143,7 +144,7 @@ export async function withController<T>(
 
 /** Connection flags for a process that runs with this identity. */
 export function connectionFlags(store: AuthStore, deployment: Deployment, seedFile: string): string {
-  return `--nats ${serversOf(deployment).join(',')} --cluster ${deployment.cluster} --nkey-seed-file ${seedFile} --tls-ca ${store.authorityFile}`;
+  return `--nats ${shellWord(serversOf(deployment).join(','))} --cluster ${deployment.cluster} --nkey-seed-file ${shellWord(seedFile)} --tls-ca ${shellWord(store.authorityFile)}`;
 }
 
 export function done(out: Output, sentence: string): string {

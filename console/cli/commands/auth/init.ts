@@ -1,8 +1,10 @@
 /**
  * `quorate auth init` and `quorate auth certificate`: create a deployment's identities and the configuration of its NATS servers.
  */
+
 import * as z from 'zod';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { serverDays } from '../../../auth/certificate.js';
 import type { Deployment, ManagedRole } from '../../../auth/deployment.js';
 import { withIdentity } from '../../../auth/deployment.js';
@@ -144,7 +146,7 @@ export const authInitCommand = defineCommand({
     out.print(
       [
         done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
-        `  the NATS server   nats-server -c ${configuration}`,
+        `  the NATS server   nats-server -c ${shellWord(configuration)}`,
         `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}`,
         `  an operator       quorate console --as ${operator} ${flagsOf('operator', operator)}`,
         `  a router          quorate auth enrol router NAME`,

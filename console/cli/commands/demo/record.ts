@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { stringify } from 'yaml';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { toYaml } from '../../../presentation/serialize.js';
 import { userFolder } from '../../../user-folders.js';
 import { commandLineOf, isAlive } from './processes.js';
 
@@ -108,7 +108,7 @@ export class DemoDirectory {
   setNats(natsUrl: string, cluster: string): void {
     this.#data = { ...this.#data, natsUrl };
     this.#write();
-    writeFileSync(this.configFile, stringify({ nats: natsUrl, cluster }));
+    writeFileSync(this.configFile, toYaml({ nats: natsUrl, cluster }));
   }
 
   /** Process id of nats-server, which is started first. */

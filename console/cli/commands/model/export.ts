@@ -7,6 +7,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../../../import-export/export-file.js';
 import { readModel } from '../../../import-export/read-model.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
+import { harmlessLines } from '../../../presentation/text.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { choice, path } from '../../config/setting.js';
 import type { Io } from '../../output/output.js';
@@ -91,7 +92,9 @@ function syntaxOf(file: string): ExportSyntax {
 }
 
 function writeToStream({ stdout }: Io, made: ExportFile, syntax: ExportSyntax): void {
-  for (const piece of writeExport(made, syntax)) stdout.write(piece);
+  // A table has no way to escape characters that a terminal would obey.
+  const isCleaned = syntax === 'csv' && stdout.isTTY === true;
+  for (const piece of writeExport(made, syntax)) stdout.write(isCleaned ? harmlessLines(piece) : piece);
 }
 
 /** Writes a temporary file and renames it, so that a file with this name is always complete. */

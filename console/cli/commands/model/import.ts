@@ -4,9 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { featureGates } from '../../../../messaging/feature-gates.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { isExport, parseFile, readExport } from '../../../import-export/export-file.js';
-import { invalidImport } from '../../../import-export/invalid-import.js';
-import { isOpenZiti, readOpenZiti } from '../../../import-export/openziti.js';
+import { entityRules } from '../../../import-export/entity-rules.js';
 import {
   countByKind,
   type ImportPlan,
@@ -16,16 +14,19 @@ import {
   type Source,
 } from '../../../import-export/plan.js';
 import { keyOf, readModel, type WholeModel } from '../../../import-export/read-model.js';
+import { readSource } from '../../../import-export/read-source.js';
 import { type ImportOutcome, runImport } from '../../../import-export/run-import.js';
-import { isTable, readTable } from '../../../import-export/table.js';
+import { refusalsOf, validateSource } from '../../../import-export/validate.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
+import { clean } from '../../../presentation/text.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { anyText, choice, onOff } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
-import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { understoodSettings } from '../operations/confirm-flags.js';
 import { withSession } from '../session.js';
 import { kinds } from './model.js';
 
@@ -33,7 +34,7 @@ export const importCommand = defineCommand({
   path: ['import'],
   summary: 'Import entities from an export of Quorate or OpenZiti, or from a spreadsheet (CSV)',
   description:
-    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it takes identities, edge routers, services and policies. From a table (CSV), it takes the columns that its header names; --dry-run shows how each was understood. If an import is interrupted, run it again to continue. Exit code 1 if the model refused something.',
+    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it takes identities, edge routers, services and policies. From a table (CSV), it takes the columns that its header names; --dry-run shows how each was understood. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
   changes: always,
   args: {
     file: argument({
@@ -55,6 +56,11 @@ export const importCommand = defineCommand({
     }),
     dryRun: setting({ flag: 'dry-run', group: 'Options', describe: 'Only show what it would do', schema: onOff }),
     yes: setting({ flag: 'yes', alias: 'y', group: 'Options', describe: 'Do not ask for confirmation', schema: onOff }),
+    understood: setting({
+      ...understoodSettings.understood,
+      describe:
+        'Needed with --yes for an export of OpenZiti that has posture checks, which the policies lose: without-posture-checks',
+    }),
     ...clientSettings,
   },
   examples: [
@@ -69,27 +75,36 @@ export const importCommand = defineCommand({
   jsonShape:
     '{ source, create: { kind: number }, there: { kind: number }, leftOut: [{ kind, name, why }], changed: [{ kind, name, why }], notes: [text] }; without --dry-run also imported, existed, refused: [{ kind, name, why }], verified, position, tookMs',
   async run(context, given) {
-    const source = await readSource(given.file, given.kind);
+    const where = nameOfGiven(given.file);
+    const remedy = 'Correct the path; - reads standard input.';
+    const source = readSource(await readGiven(given.file, { code: 'import-invalid', remedy }), where, given.kind);
     return withSession(context, given, async ({ client }) => {
       const { out, signal } = context;
       const held = await readHeld(out, client, signal);
+      validateSource(source, held.entities, await entityRules(held.status), where);
       const plan = planImport(source, held.entities);
+      const refused = refusalsOf(plan, held.entities);
+      const widensAccess = source.mayWidenAccess === true && plan.create.some(({ kind }) => kind === 'policy');
+      const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', refused)];
       const missing = gateMissing(source, held.status);
       if (given.dryRun) {
+        const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
-        else out.print([...planLines(out, source, plan), '', 'Nothing was changed.'].join('\n'));
+        else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
         if (missing !== null) throw missing;
-        return 0;
+        if (refused.length === 0) return 0;
+        throw new QuorateError(
+          'import-incomplete',
+          `${plural(refused.length, 'entity')} of the file would be refused`,
+          {
+            remedy: 'Rename or delete the entities of the model that are in the way of those that are left out.',
+            details: { refused: refused.slice(0, 100) },
+          },
+        );
       }
       if (missing !== null) throw missing;
-      if (!out.json) out.note(planLines(out, source, plan).join('\n'));
-      if (plan.create.length > 0)
-        await confirm(out, {
-          word: given.cluster,
-          purpose: `import ${plural(plan.create.length, 'entity')}${inTarget(context)}`,
-          yes: given.yes,
-          signal,
-        });
+      out.note(lines.join('\n'));
+      if (plan.create.length > 0) await confirmImport(context, given, { count: plan.create.length, widensAccess });
       const outcome = await carryOut(context, client, plan);
       if (signal.aborted) return 1;
       const after = await readHeld(out, client, signal);
@@ -98,34 +113,29 @@ export const importCommand = defineCommand({
   },
 });
 
-async function readSource(file: string, kind: string | undefined): Promise<Source> {
-  const where = nameOfGiven(file);
-  const text = await readGiven(file, {
-    code: 'import-invalid',
-    remedy: 'Correct the path; - reads standard input.',
-  });
-  if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: the export may have failed.');
-  if (/\.[ct]sv$/i.test(file) || isTable(text)) return readTable(text, where, kind);
-  if (kind !== undefined)
-    throw usageError('--kind is for tables (CSV)', 'Leave it out: the file says what its entities are.');
-  const documents = parseFile(text, where);
-  if (isExport(documents)) {
-    const { head, entities } = readExport(documents, where);
-    const { cluster, position, exportedAt, entitiesSha256 } = head;
-    return {
-      title: `an export of the cluster ${cluster} at ${formatPosition(position)}, of ${exportedAt}`,
-      wanted: entities.map((entity) => ({ ...entity, entity })),
-      leftOut: [],
-      changed: [],
-      notes: [],
-      entitiesSha256,
-    };
-  }
-  if (isOpenZiti(documents)) return readOpenZiti(documents, where);
-  throw invalidImport(
-    `${where} is not an export of Quorate or OpenZiti, and not a table`,
-    'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; single entities are taken by `quorate model create -f FILE`.',
+/** The name to confirm if posture checks are lost, so that a script cannot confirm that unknowingly. */
+const withoutPostureChecks = 'without-posture-checks';
+
+async function confirmImport(
+  context: CommandContext,
+  given: { readonly cluster: string; readonly yes: boolean; readonly understood: string | undefined },
+  { count, widensAccess }: { readonly count: number; readonly widensAccess: boolean },
+): Promise<void> {
+  const { out, signal } = context;
+  const what = `import ${plural(count, 'entity')}${inTarget(context)}`;
+  if (!widensAccess) return confirm(out, { word: given.cluster, purpose: what, yes: given.yes, signal });
+  refuseUnnamed(
+    given,
+    'import policies that lose their posture checks, and may grant more access than before',
+    withoutPostureChecks,
   );
+  return confirm(out, {
+    word: withoutPostureChecks,
+    purpose: `${what}, although its policies may grant more access than before`,
+    yes: given.yes,
+    inScript: namedInScript(withoutPostureChecks),
+    signal,
+  });
 }
 
 async function readHeld(out: Output, client: ApiClient, signal: AbortSignal): Promise<WholeModel> {
@@ -225,13 +235,13 @@ function planJson(source: Source, plan: ImportPlan): Record<string, unknown> {
 function planLines(out: Output, source: Source, plan: ImportPlan): readonly string[] {
   const counted = (of: readonly { readonly kind: string }[]): string => countsInWords(countByKind(of)) || 'nothing';
   return [
-    `The file is ${source.title}.`,
+    `The file is ${clean(source.title)}.`,
     `  ${out.style('bold', 'new')}                ${counted(plan.create)}`,
     `  ${out.style('bold', 'already exist')}      ${counted(plan.there)}`,
     `  ${out.style('bold', 'left out')}           ${counted(plan.leftOut)}`,
     ...remarkLines(out, 'Left out', plan.leftOut),
     ...remarkLines(out, 'Imported with changes', source.changed),
-    ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${note}`)]),
+    ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${clean(note)}`)]),
   ];
 }
 
@@ -244,9 +254,9 @@ function remarkLines(out: Output, title: string, remarks: readonly Remark[]): re
   return [
     title,
     ...[...groups].flatMap(([reason, same]) => {
-      const names = same.slice(0, namesShownMax).map(({ name }) => name);
+      const names = same.slice(0, namesShownMax).map(({ name }) => clean(name));
       const more = same.length > names.length ? `, and ${formatCount(same.length - names.length)} more` : '';
-      return [`  ${reason}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
+      return [`  ${clean(reason)}`, `    ${out.style('dim', `${names.join(', ')}${more}`)}`];
     }),
   ];
 }

@@ -1,10 +1,12 @@
 /** `quorate model history|diff`: who changed what, and when. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition, type Position, parsePosition } from '../../../../messaging/position.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/schemas/model.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { formatTime } from '../../../presentation/format.js';
 import { changeText, fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { clientSettings, setting } from '../../config/common.js';
@@ -123,7 +125,7 @@ export const modelDiffCommand = defineCommand({
           'not-found',
           `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
           {
-            remedy: `See what it was after: \`quorate model history ${kind} ${ref} --json\`.`,
+            remedy: `See what it was after: \`quorate model history ${kind} ${shellWord(ref)} --json\`.`,
           },
         );
       if (out.json) return out.printJson({ change: found, fields });
@@ -175,7 +177,7 @@ async function findChange(
 }
 
 function notKeptRemedy(kind: string, ref: string, forgotten: Position): string {
-  return `List its changes: \`quorate model history ${kind} ${ref}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
+  return `List its changes: \`quorate model history ${kind} ${shellWord(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
 }
 
 function indexOf(change: string): number {

@@ -42,9 +42,10 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
 
 function parseField(field: string, value: string, given: string): unknown {
   const type = typeOfField(field);
-  if (type === 'text' && value !== 'null' && !/^["']/.test(value)) return value;
+  if (/^(?:null|Null|NULL|~)$/.test(value)) return null;
+  if (type === 'text' && !/^["']/.test(value)) return value;
   // Most roles begin with #, which would start a comment in YAML, so split such lists by commas. Their items never contain one.
-  if (type === 'texts' && !/["'\n]/.test(value) && value !== 'null') return itemsOf(value);
+  if (type === 'texts' && !/["'\n]/.test(value)) return itemsOf(value);
   return specValue(field, parseValue(value, given));
 }
 
@@ -57,9 +58,9 @@ function itemsOf(value: string): readonly string[] {
 }
 
 function parseValue(value: string, given: string): unknown {
-  if (value === '') return '';
+  if (value === '' || value.startsWith('#')) return value;
   try {
-    return parseYaml(value);
+    return parseYaml(value, { hasRoles: true });
   } catch {
     const remedy = value.trimStart().startsWith('[')
       ? 'Quote each item: --set \'key=["one", "two"]\'.'

@@ -18,10 +18,12 @@ import {
 } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { nameOfGiven } from '../given-file.js';
 import { withSession } from '../session.js';
 import { editText } from './edit.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
 import { parseSets, parseTags, readDocuments } from './model-input.js';
+import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
 
 const optionalKind = argument({
   placeholder: 'KIND',
@@ -112,6 +114,10 @@ export const modelCreateCommand = defineCommand({
       return { kind, id: each.id, name: each.name, tags: withoutNulls(each.tags ?? {}), spec: each.spec ?? {} };
     });
     return withSession(context, given, async ({ client }) => {
+      if (drafts.length > 1) {
+        const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
+        await context.out.during('Checking the file', checking);
+      }
       for (const draft of drafts) {
         context.signal.throwIfAborted();
         const created = client.request('model.create', draft);
@@ -150,21 +156,24 @@ export const modelUpdateCommand = defineCommand({
   jsonShape: writtenShape,
   async run(context, given) {
     const documents = await documentsOf(given, {});
+    const updates = documents.map((each): Update => {
+      const kind = kindOf(each, given.kind);
+      const ref = given.ref ?? each.id ?? each.name;
+      if (ref === undefined)
+        throw usageError(`which ${kind} is to be changed?`, 'Name it after the kind, or give its id in the file.');
+      const patch = { name: each.name, tags: each.tags && { ...each.tags }, spec: each.spec };
+      return { kind, ref, version: given.version ?? each.version, patch };
+    });
     return withSession(context, given, async ({ client }) => {
-      for (const [place, each] of documents.entries()) {
+      if (updates.length > 1) {
+        const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
+        await context.out.during('Checking the file', checking);
+      }
+      for (const [place, { kind, ref, version, patch: wanted }] of updates.entries()) {
         context.signal.throwIfAborted();
-        const kind = kindOf(each, given.kind);
-        const ref = given.ref ?? each.id ?? each.name;
-        if (ref === undefined)
-          throw usageError(`which ${kind} is to be changed?`, 'Name it after the kind, or give its id in the file.');
         const requestId = given.requestId && nthRequestId(given.requestId, place + 1);
-        const { entity } = await entityToChange(client, kind, ref, { requestId, newName: each.name });
-        const patch: EntityPatch = {
-          name: each.name === entity.name ? undefined : each.name,
-          tags: each.tags === undefined ? undefined : { ...each.tags },
-          spec: each.spec,
-        };
-        const version = given.version ?? each.version;
+        const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
+        const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
         report(
           context,
           'updated',
@@ -301,6 +310,16 @@ async function documentsOf(
       spec: given.sets.length === 0 ? undefined : parseSets(given.sets),
     },
   ];
+}
+
+function precheckOptions(
+  { signal }: CommandContext,
+  client: ApiClient,
+  { file = '', requestId }: { readonly file: string | undefined; readonly requestId: string | undefined },
+  documents: readonly EntityDocument[],
+): PrecheckOptions {
+  const placeOf = (at: number): string => `${nameOfGiven(file)}:${documents[at]?.line}`;
+  return { client, signal, placeOf, mayRepeat: requestId !== undefined };
 }
 
 function kindOf(document: EntityDocument, given: string | undefined): string {

@@ -1,5 +1,7 @@
 /** `quorate router enrol`: enrols a router with a one-time token. */
+
 import { resolve } from 'node:path';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { enrol } from '../../../auth/enrol.js';
 import { decodeToken } from '../../../auth/token.js';
 import { routerDirectorySetting, setting } from '../../config/common.js';
@@ -47,7 +49,7 @@ export const routerEnrolCommand = defineCommand({
     if (out.json) out.printJson(done);
     else
       out.print(
-        `${out.style('good', '✔')} router ${done.router} may connect\n  quorate router --config ${done.configFile}`,
+        `${out.style('good', '✔')} router ${done.router} may connect\n  quorate router --config ${shellWord(done.configFile)}`,
       );
   },
 });

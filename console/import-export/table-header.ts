@@ -1,0 +1,74 @@
+/** Finds the header of a table, and the meaning of each column. The header need not be the first row. */
+import { specFields } from '../../messaging/schemas/model.js';
+import { firstRow } from './csv.js';
+
+export const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;
+type Separator = keyof typeof separators;
+
+/** The field that a column contains. */
+export type Meaning =
+  | { readonly what: 'kind' | 'id' | 'name' }
+  | { readonly what: 'field'; readonly field: string }
+  | { readonly what: 'tag'; readonly key: string };
+
+export interface Header {
+  readonly line: number;
+  /** Position in the text at which the header begins. */
+  readonly offset: number;
+  readonly separator: Separator;
+  readonly titles: readonly string[];
+  readonly meanings: readonly (Meaning | null)[];
+  /** Number of columns that have a meaning. */
+  readonly known: number;
+}
+
+/** The header may follow a title, a date or an author. */
+const headerRowsMax = 20;
+/** Only this much text, up to the end of its last line, is searched for each row. */
+const searchedCharacters = 65_536;
+
+const allFields = [...new Set(Object.values(specFields).flatMap(Object.keys))];
+const simplified = (title: string): string => title.toLowerCase().replaceAll(/[\s_-]/g, '');
+const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
+  ...(['kind', 'id', 'name'] as const).map((what) => [what, { what }] as const),
+  ...allFields.map((field) => [simplified(field), { what: 'field', field }] as const),
+]);
+
+function meaningOf(title: string): Meaning | null {
+  const [, key] = /^tags?[.:\s]\s*([A-Za-z0-9_.:/-]{1,128})$/i.exec(title) ?? [];
+  return key === undefined ? (words.get(simplified(title)) ?? null) : { what: 'tag', key };
+}
+
+/** The columns that these cells would define; null if none of them names the entities. */
+export function columnsOf(cells: readonly string[]): Pick<Header, 'titles' | 'meanings' | 'known'> | null {
+  const titles = cells.map((cell) => cell.trim());
+  const meanings = titles.map(meaningOf);
+  if (!meanings.some((meaning) => meaning?.what === 'name' || meaning?.what === 'id')) return null;
+  return { titles, meanings, known: meanings.filter((meaning) => meaning !== null).length };
+}
+
+/**
+ * The first row that names two known columns, else the first that names one; null if the text is not a table of entities. A later
+ * header never wins over an earlier one, because the rows between them would be lost.
+ */
+export function findHeader(text: string): Header | null {
+  let best: Header | null = null;
+  let offset = 0;
+  for (let line = 1; line <= headerRowsMax; line += 1) {
+    const end = text.indexOf('\n', offset + searchedCharacters);
+    const rest = text.slice(offset, end < 0 ? undefined : end);
+    for (const separator of Object.keys(separators) as Separator[]) {
+      const columns = columnsOf(firstRow(rest, separator));
+      if (columns !== null && columns.known > (best?.known ?? 0)) best = { ...columns, line, offset, separator };
+    }
+    const isWhole = best?.titles.filter((title) => title !== '').length === best?.known;
+    offset = text.indexOf('\n', offset) + 1;
+    if (offset === 0 || (best !== null && (best.known >= 2 || isWhole))) break;
+  }
+  return best;
+}
+
+/** Recognises a table by a header with at least two known columns. */
+export function isTable(text: string): boolean {
+  return (findHeader(text)?.known ?? 0) >= 2;
+}
