@@ -3,6 +3,7 @@
  * from this table; docs/errors.md is generated from it.
  */
 import * as z from 'zod';
+import { systemFailureOf } from './system-errors.js';
 import { plainWords } from './text/schema-problem.js';
 
 interface ErrorEntry {
@@ -32,6 +33,10 @@ export const errorTable = {
   'process-ended': entry(
     'A process that this command started has ended unexpectedly.',
     'Read the log lines in the message.',
+  ),
+  'output-failed': entry(
+    'The output of the command cannot be written.',
+    'Free space, or send the output to another file.',
   ),
   'unknown-verb': entry(
     'The controller does not know this verb.',
@@ -209,8 +214,26 @@ export const errorTable = {
     'Free space on the disk of its data directory. A running controller continues by itself; start a stopped one again.',
     true,
   ),
+  'data-dir-lost': entry(
+    'The files of a running controller were deleted, replaced or mounted over. It is out of service.',
+    'Do not stop it yet. Save the model that it still holds with `quorate snapshot create --node ID`; `quorate status` shows how to continue.',
+  ),
+  'read-only-disk': entry(
+    'The file system is read-only.',
+    'If the kernel made it read-only after an error (`dmesg`), unmount it, repair it with fsck, and mount it again. Otherwise mount it writable: `mount -o remount,rw`, or ReadWritePaths= in systemd.',
+  ),
+  'too-many-files': entry(
+    'The process cannot open more files or sockets.',
+    'Raise its limit: `ulimit -n 65536` or LimitNOFILE= in systemd; for a running process, `prlimit --pid PID --nofile=65536`.',
+  ),
+  'out-of-memory': entry('The system has no free memory.', 'Free memory, or raise the limit of the process.'),
+  'permission-denied': entry(
+    'The process may not use a file or directory.',
+    'Check the owner and mode of the path and of the directories above it: `namei -l PATH`.',
+  ),
+  'invalid-path': entry('A path does not lead to a usable file or directory.', 'Correct the path, or create it.'),
   'disk-failed': entry(
-    'A disk or a mount reports errors.',
+    'A disk or a mount reports errors, or does not answer.',
     'Read the kernel log (`dmesg`), repair or mount the file system again, and retry.',
   ),
   'snapshot-invalid': entry(
@@ -332,6 +355,9 @@ export function isRetryable(error: unknown): boolean {
 /** Turns anything thrown into an error that can be shown. Errors of unknown origin become `internal`. */
 export function toQuorateError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
+  const failure = systemFailureOf(error);
+  if (failure !== undefined)
+    return new QuorateError(failure.code, failure.message, { remedy: failure.remedy, cause: error });
   return new QuorateError('internal', error instanceof Error ? error.message : String(error), { cause: error });
 }
 

@@ -103,6 +103,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
         ),
       ];
     case 'damaged':
+      if (hasLostFiles(row)) return [];
       return [
         about(
           row,
@@ -140,12 +141,17 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
   }
 }
 
+/** The controller's own alarm has the remedy. Advice to reset or restart it would destroy the model that it still holds. */
+const hasLostFiles = ({ record }: MemberRow): boolean =>
+  record?.status.alarms.some(({ code }) => code === 'data-dir-lost') === true;
+
 function newerStateReason(row: MemberRow, state: string): Reason {
   const sentence = `reports the state "${state}", which this version does not know.`;
   return about(row, 'newer-state', 'info', sentence, 'Use a console of the same version.');
 }
 
 function insiderReasons(facts: ClusterFacts, row: MemberRow, leader: Leader | null): readonly Reason[] {
+  if (hasLostFiles(row)) return [];
   const found = [contactReason(row, leader), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {

@@ -216,7 +216,12 @@ async function start(
   });
   routersOnline = () => controller.routersOnline;
   // Catches errors that no caller waits for, such as damage found by a timer that read the model.
-  const onUncaught = (error: unknown): void => controller.failed(error);
+  const onUncaught = (error: unknown): void => {
+    const { code, message } = toQuorateError(error);
+    // The member reports its own failures, so this was only a task beside it that could not open a file.
+    if (code === 'too-many-files') log.warn('cannot-open-files', 'a task could not open a file', { found: message });
+    else controller.failed(error);
+  };
   process.on('uncaughtException', onUncaught);
   observer.observe(() => controller.facts());
   for (const name of connectionNames) void watch(name, connections, controller, log, observer);

@@ -4,9 +4,9 @@
  */
 import { accessSync, closeSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { QuorateError } from '../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
-import { hasRoom, sideFiles, sizeOf } from './directory/files.js';
+import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
 
 export type { Connection };
@@ -63,6 +63,8 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
   const database = translate(path, () => new Database(path, { timeout: busyTimeoutMs }));
   try {
     return translate(path, () => {
+      // On macOS a plain fsync leaves the data in the drive's cache. Other systems ignore this.
+      database.pragma('fullfsync = ON');
       refuseForeign(database, path, schema);
       setJournalMode(database, path, options.journalMode ?? 'WAL');
       database.pragma(`synchronous = ${options.synchronous}`);
@@ -211,7 +213,7 @@ function isForbidden(error: unknown, path: string): boolean {
       accessSync(each, constants.R_OK | constants.W_OK);
       return false;
     } catch (problem) {
-      return (problem as NodeJS.ErrnoException).code !== 'ENOENT';
+      return toQuorateError(problem).code === 'permission-denied';
     }
   });
 }
@@ -220,7 +222,7 @@ function isForbidden(error: unknown, path: string): boolean {
  * Translates an SQLite error for the caller: the disk is full, the file is damaged or belongs to another user, or the disk
  * failed.
  */
-export function toStorageError(error: unknown, path: string, hasRoomIn: typeof hasRoom = hasRoom): unknown {
+export function toStorageError(error: unknown, path: string, tryToWrite = trialWrite): unknown {
   if (isForbidden(error, path)) {
     const user = process.geteuid?.() ?? 'USER';
     const directory = dirname(path);
@@ -231,11 +233,17 @@ export function toStorageError(error: unknown, path: string, hasRoomIn: typeof h
   }
   if (!(error instanceof Database.SqliteError)) return error;
   const because = { cause: error };
-  // The index of a write-ahead log (`-shm`) grows too, and has its own error code for a full disk. SQLite reports a used-up
-  // quota as a general disk error.
-  const isFull = error.code === 'SQLITE_FULL' || error.code === 'SQLITE_IOERR_SHMSIZE';
-  if (isFull || (error.code.startsWith('SQLITE_IOERR') && !hasRoomIn(dirname(path))))
+  // The index of a write-ahead log (`-shm`) grows too, and has its own error code for a full disk.
+  if (error.code === 'SQLITE_FULL' || error.code === 'SQLITE_IOERR_SHMSIZE')
     return new QuorateError('storage-full', `No room is left to write ${path}.`, because);
+  if (error.code === 'SQLITE_NOMEM') return new QuorateError('out-of-memory', undefined, because);
+  // SQLite has only general codes for a quota, a read-only disk, and missing inodes or descriptors.
+  const found = /^SQLITE_(IOERR|CANTOPEN|READONLY)/.test(error.code) ? tryToWrite(dirname(path)) : undefined;
+  if (found !== undefined) return toQuorateError(found);
+  if (error.code.startsWith('SQLITE_IOERR'))
+    return new QuorateError('disk-failed', `${path}: ${error.message} (${error.code}).`, because);
+  if (error.code.startsWith('SQLITE_CANTOPEN'))
+    return new QuorateError('invalid-path', `${path} cannot be opened as a database.`, because);
   if (error.code.startsWith('SQLITE_CORRUPT') || error.code === 'SQLITE_NOTADB') {
     return new QuorateError('damaged', `${path} is damaged: ${error.message}.`, because);
   }

@@ -25,8 +25,9 @@ import type { Position } from '../../messaging/position.js';
 import type { ModelMeta } from '../model/store.js';
 import type { Index, Term } from '../raft/index.js';
 import { emptyFolder, syncFolder } from './directory/files.js';
-import { type DirectoryLock, lockDirectory } from './directory/lock.js';
+import { type DirectoryLock, lockDirectory, lockFileName } from './directory/lock.js';
 import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
+import { OpenFiles } from './directory/open-files.js';
 import { finishReset } from './directory/reset.js';
 import {
   checkInstalled,
@@ -82,7 +83,13 @@ import type {
 
 export * from './directory/inspect.js';
 export { type DirectoryLock, lockDirectory } from './directory/lock.js';
-export { backupsFolderName, historyFileName, modelFileName, raftFileName } from './directory/names.js';
+export {
+  backupsFolderName,
+  historyFileName,
+  modelFileName,
+  raftFileName,
+  transferFolderName,
+} from './directory/names.js';
 export * from './directory/reset.js';
 export {
   type Begun,
@@ -93,7 +100,8 @@ export {
 } from './exchange/recovered-model.js';
 export { type HistoryRow, HistoryStore } from './history-store.js';
 export type { ModelHash, PreparedHash } from './model/hash-model.js';
-export { type CataloguedSnapshot, listSnapshots, manifestOf, namesIn } from './snapshots/catalogue.js';
+export { BackupFolder } from './snapshots/backup-folder.js';
+export { type CataloguedSnapshot, listSnapshots } from './snapshots/catalogue.js';
 export type * from './types.js';
 
 export interface StorageOptions {
@@ -121,6 +129,8 @@ export interface DirectoryStorage extends ControllerStorage {
   recover(request: RecoverRequest): Promise<Recovered>;
   /** Reads a snapshot file whole, in the worker thread. Rejects with `snapshot-invalid` or `newer-schema`. */
   verifySnapshot(path: string): Promise<SnapshotFile>;
+  /** Describes a database that was deleted, replaced or mounted over since it was opened; null if there is none. */
+  lostFile(): string | null;
   /** Number of snapshots written since the storage was opened. */
   snapshotsWritten(): number;
 }
@@ -172,6 +182,7 @@ class FileStorage implements DirectoryStorage {
   readonly #lock: DirectoryLock;
   readonly #worker = new StorageWorker();
   readonly #shelf: SnapshotShelf;
+  readonly #openFiles = new OpenFiles();
   /** Runs exchanges of model and log one after the other. */
   #exchanges: Promise<unknown> = Promise.resolve();
   #closed = false;
@@ -182,7 +193,30 @@ class FileStorage implements DirectoryStorage {
     this.#model = model;
     this.#directory = options.directory;
     this.#lock = lock;
-    this.#shelf = new SnapshotShelf(options, this.#worker, join(options.directory, modelFileName), () => model.meta());
+    this.#shelf = new SnapshotShelf(
+      options,
+      this.#worker,
+      join(options.directory, modelFileName),
+      () => model.meta(),
+      () => (this.lostFile() === null ? undefined : (path) => model.copyTo(path)),
+    );
+    this.#noteOpen(raftFileName);
+    this.#noteOpen(modelFileName);
+    this.#openFiles.opened(join(options.directory, lockFileName));
+  }
+
+  lostFile(): string | null {
+    return this.#openFiles.lost();
+  }
+
+  #noteOpen(database: string): void {
+    const path = join(this.#directory, database);
+    this.#openFiles.opened(path, `${path}-wal`);
+  }
+
+  #swapModelFile(staged: string): void {
+    this.#model.exchange(() => replaceModel(join(this.#stagingFolder, staged), join(this.#directory, modelFileName)));
+    this.#noteOpen(modelFileName);
   }
 
   watchDamage(listener: (error: QuorateError) => void): void {
@@ -412,7 +446,7 @@ class FileStorage implements DirectoryStorage {
     await this.#worker.idle();
     if (this.#closed) throw new QuorateError('stopping');
     this.raft.commitExchange({ file, index, term });
-    this.#model.exchange(() => replaceModel(join(this.#stagingFolder, file), join(this.#directory, modelFileName)));
+    this.#swapModelFile(file);
     checkInstalled({ index, term }, this.#model.meta());
     this.raft.finishInstall();
   }
@@ -480,8 +514,7 @@ class FileStorage implements DirectoryStorage {
 
   /** Replaces the files after the commit in raft.db. */
   #replace(pending: PendingInstall, onStep?: (step: ExchangeStep) => void): void {
-    const staged = join(this.#stagingFolder, pending.file);
-    this.#model.exchange(() => replaceModel(staged, join(this.#directory, modelFileName)));
+    this.#swapModelFile(pending.file);
     onStep?.('exchange');
     checkInstalled(pending, this.#model.meta());
     this.raft.finishInstall();

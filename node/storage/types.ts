@@ -95,7 +95,7 @@ export interface RaftStore extends LogStore {
   firstDamagedAfter(index: Index): Index | undefined;
   /**
    * Stores the batch in one transaction and one sync; durable when it returns. A batch with nothing new but the commit index
-   * is kept in memory and written with the next one. Throws `storage-full` with nothing stored, and `internal` for any other
+   * is kept in memory and written with the next one. Throws `storage-full` with nothing stored, and another code for any other
    * failure of the disk: the member must then stop, because the contents of the disk are unknown.
    */
   persist(batch: PersistBatch): void;

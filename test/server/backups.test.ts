@@ -1,12 +1,22 @@
 /** Scheduled backups, on real files and in virtual time. */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { type BackupOptions, ScheduledBackups } from '../../node/server/leader/backups.js';
 import { createLog } from '../../node/server/log/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
-import { type DirectoryStorage, openStorage } from '../../node/storage/index.js';
+import { BackupFolder, type DirectoryStorage, openStorage } from '../../node/storage/index.js';
 import { begin, write } from '../storage/storage-contract.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
@@ -74,7 +84,8 @@ async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDi
     log: createLog({ clock, level: 'error', fields: {}, write: () => undefined }),
     meta: () => storage.model.meta(),
     create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
-    verify: (path) => storage.verifySnapshot(path),
+    folder: new BackupFolder(change.schedule?.directory ?? folder),
+    localPath: join(temporaryDirectory('local'), 'scheduled.snapshot'),
     onChange: () => undefined,
     ...change,
   });
@@ -210,16 +221,14 @@ test('a controller that runs on an older copy keeps the backups that hold later 
 test('nothing is deleted before the new one was read back; a failure is an alarm, and is tried again sooner', async (t) => {
   let broken = false;
   let attempts = 0;
-  const storages: DirectoryStorage[] = [];
-  const made = await setting({
-    verify: (path) => {
-      attempts += 1;
-      if (broken) return Promise.reject(new QuorateError('snapshot-invalid', `${path} is spoilt`));
-      return storages[0]?.verifySnapshot(path) ?? Promise.reject(new Error('no storage'));
-    },
-  });
+  const folder = new BackupFolder(temporaryDirectory('target'));
+  const run: BackupFolder['run'] = (job, ...given) => {
+    if (job === 'verify') attempts += 1;
+    if (job === 'verify' && broken) return Promise.reject(new QuorateError('snapshot-invalid', 'it is spoilt'));
+    return folder.run(job, ...given);
+  };
+  const made = await setting({ folder: { run, close: () => folder.close() } }, folder.directory);
   const { backups, storage, files, after, alarms } = made;
-  storages.push(storage);
   await backups.start();
   for (let round = 0; round < 3; round++) {
     const before = backups.status().last?.path;
@@ -257,6 +266,45 @@ test('a folder that is gone or cannot be written is a failure with its reason, a
   t.deepEqual(codes(alarms), []);
   backups.stop();
   storage.close();
+});
+
+test('a folder that has vanished is a failure, and is not created again in the place of its mount', async (t) => {
+  const { backups, storage, after, alarms, folder } = await setting();
+  await backups.start();
+  await after(2_000, () => backups.status().last !== null, 'the first backup');
+  renameSync(folder, `${folder}-away`);
+  await after(everyMs, () => backups.status().failure !== null, 'the failure');
+  t.regex(alarms.list()[0]?.message ?? '', /has vanished/);
+  t.false(existsSync(folder));
+  renameSync(`${folder}-away`, folder);
+  await after(300_000, () => backups.status().failure === null, 'it to succeed');
+  backups.stop();
+  storage.close();
+});
+
+(existsSync('/dev/shm') ? test : test.skip)('a folder on another file system than before is a failure', async (t) => {
+  const { backups, storage, after, alarms, folder } = await setting();
+  await backups.start();
+  await after(2_000, () => backups.status().last !== null, 'the first backup');
+  const other = mkdtempSync('/dev/shm/quorate-test-');
+  t.teardown(() => rmSync(other, { recursive: true }));
+  renameSync(folder, `${folder}-away`);
+  symlinkSync(other, folder);
+  await after(everyMs, () => backups.status().failure !== null, 'the failure');
+  t.regex(alarms.list()[0]?.message ?? '', /is no longer the same file system/);
+  t.deepEqual(readdirSync(other), []);
+  backups.stop();
+  storage.close();
+});
+
+test('a call in the folder that never returns is ended, and the folder works again afterwards', async (t) => {
+  const folder = new BackupFolder(temporaryDirectory('target'), 300);
+  // Opening a pipe without a writer blocks, like any call on a dead mount.
+  const pipe = join(temporaryDirectory('pipe'), 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  await t.throwsAsync(folder.run('put', pipe, 'never'), { code: 'disk-failed', message: /does not answer/ });
+  t.deepEqual((await eventually(() => folder.run('look', false), { what: 'an answer' })).names, []);
+  folder.close();
 });
 
 test('one that hangs is overdue after two intervals', async (t) => {

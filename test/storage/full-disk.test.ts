@@ -56,9 +56,11 @@ test('a quota that is used up is a full disk, and a disk that fails is not', (t)
   t.false(isNoRoom(Object.assign(new Error('EIO: i/o error, write'), { code: 'EIO', errno: -constants.errno.EIO })));
   const path = join(temporaryDirectory('quota'), 'raft.db');
   const codeOf = (hasRoom: boolean): unknown => {
-    const error = toStorageError(new Database.SqliteError('disk I/O error', 'SQLITE_IOERR_WRITE'), path, () => hasRoom);
+    const error = toStorageError(new Database.SqliteError('disk I/O error', 'SQLITE_IOERR_WRITE'), path, () =>
+      hasRoom ? undefined : usedUp,
+    );
     return error instanceof QuorateError && error.code;
   };
   t.is(codeOf(false), 'storage-full');
-  t.is(codeOf(true), 'internal');
+  t.is(codeOf(true), 'disk-failed');
 });

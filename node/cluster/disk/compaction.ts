@@ -2,6 +2,7 @@
  * Compacts the log up to the position of the model, when enough entries have been applied. A leader keeps the entries that a
  * follower needs after its snapshot: otherwise a transfer that outlasts one compaction would be repeated for ever.
  */
+import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entry, Index, ProgressView } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import { isStorageFull } from './full-disk.js';
@@ -85,7 +86,8 @@ export class Compaction {
       },
       (error: unknown) => {
         this.#compacting = false;
-        if (!isStorageFull(error)) return failed(error);
+        // Syncing the model needs a file descriptor.
+        if (!isStorageFull(error) && toQuorateError(error).code !== 'too-many-files') return failed(error);
         // Try again later; the log still holds every entry.
         this.#compactedAt = applied() - policy.keepEntries;
         modelFellBack();

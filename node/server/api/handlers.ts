@@ -1,6 +1,6 @@
 /** Handlers of the API's verbs. */
-import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
+import { basename, dirname, join, resolve } from 'node:path';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -22,7 +22,13 @@ import {
   type Stamp,
 } from '../../model/index.js';
 import { type Configuration, membersOf } from '../../raft/index.js';
-import { type CataloguedSnapshot, type DirectoryStorage, listSnapshots, type Storage } from '../../storage/index.js';
+import {
+  type BackupFolder,
+  type CataloguedSnapshot,
+  type DirectoryStorage,
+  listSnapshots,
+  type Storage,
+} from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
 import type { History } from '../history/index.js';
 import type { Reading } from '../limits/answers.js';
@@ -43,11 +49,11 @@ export interface HandlerSources {
   readonly storage: DirectoryStorage;
   readonly backupDirectory: string;
   /** Folder of the scheduled backups, if there is a schedule. */
-  readonly scheduleDirectory: string | undefined;
+  readonly scheduleFolder: BackupFolder | undefined;
   /** Undefined if this controller keeps no model: it is blank, removed or stopping. */
   replica(): Replica | undefined;
   /** Reason for a missing replica. */
-  absence(): 'stopping' | 'removed' | 'damaged' | 'not-a-member';
+  absence(): 'stopping' | 'removed' | 'damaged' | 'data-dir-lost' | 'not-a-member';
   routers(): RouterService | undefined;
   operations(): OperationService | undefined;
   readonly restoreFiles: RestoreFiles;
@@ -83,7 +89,8 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
 
   function meta(): ModelMeta {
     const held = storage.model.meta();
-    if (sources.absence() === 'damaged') throw new QuorateError('damaged');
+    const absence = sources.absence();
+    if (absence === 'damaged' || absence === 'data-dir-lost') throw new QuorateError(absence);
     if (held === undefined) throw new QuorateError('not-a-member');
     return held;
   }
@@ -92,9 +99,14 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
   const configuration = (): Configuration => meta().configuration;
 
   async function catalogue(): Promise<readonly CataloguedSnapshot[]> {
-    const { backupDirectory, scheduleDirectory } = sources;
-    const folders = [...new Set([backupDirectory, ...(scheduleDirectory === undefined ? [] : [scheduleDirectory])])];
-    return (await Promise.all(folders.map(listSnapshots))).flat();
+    const { backupDirectory, scheduleFolder } = sources;
+    if (scheduleFolder === undefined) return listSnapshots(backupDirectory);
+    const path = scheduleFolder.directory;
+    const scheduled = await scheduleFolder.run('list').catch((error: unknown) => {
+      // The other snapshots are most needed when this folder fails.
+      return [{ path, name: basename(path), sizeBytes: 0, manifest: null, problem: toQuorateError(error).message }];
+    });
+    return path === resolve(backupDirectory) ? scheduled : [...(await listSnapshots(backupDirectory)), ...scheduled];
   }
 
   let lastNamedAt = 0;
@@ -230,7 +242,8 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
 
     'snapshot.create': ({ name }, { requestId }) =>
       repeats.once('snapshot.create', requestId, async () => {
-        position();
+        // A snapshot is the only way to save the model of a controller that has lost its files.
+        if (sources.absence() !== 'data-dir-lost') position();
         const fileName = name ?? nextSnapshotName();
         const file = await storage.createSnapshot(join(sources.backupDirectory, fileName));
         sources.onSnapshot(file.manifest.meta.position);
@@ -251,7 +264,11 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
           throw new QuorateError('not-found', `there is no snapshot ${name} here`, {
             remedy: 'List the snapshots: `quorate snapshot list`.',
           });
-        const { sha256, sizeBytes, manifest } = await storage.verifySnapshot(found.path);
+        if (found.path === sources.scheduleFolder?.directory)
+          throw new QuorateError('disk-failed', found.problem ?? undefined);
+        const { sha256, sizeBytes, manifest } = await (dirname(found.path) === sources.scheduleFolder?.directory
+          ? sources.scheduleFolder.run('verify', name)
+          : storage.verifySnapshot(found.path));
         return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };
       }),
 

@@ -17,6 +17,9 @@ export class ControllerState {
    */
   preparedFor: string | null = null;
 
+  /** Set with the state `damaged` if the files are gone and the model in this process is intact. */
+  hasLostFiles = false;
+
   readonly #storage: Storage;
 
   constructor({ storage, removed }: { storage: Storage; removed: boolean }) {
@@ -35,7 +38,8 @@ export class ControllerState {
   }
 
   /** The error code for requests that need a model, in a controller that has none. */
-  get absence(): (typeof absences)[number] | 'not-a-member' {
+  get absence(): (typeof absences)[number] | 'data-dir-lost' | 'not-a-member' {
+    if (this.hasLostFiles) return 'data-dir-lost';
     return absences.find((each) => each === this.now) ?? 'not-a-member';
   }
 

@@ -147,18 +147,32 @@ export class Controller {
 
   /**
    * Handles an error that stops the member or this controller. After damage, the controller drops the damaged entry if it
-   * may, or stays up out of service to report the damage. Any other error is fatal.
+   * may, or stays up out of service to report the damage. It also stays up if its files are gone, because only this process
+   * still holds their contents. Any other error is fatal.
    */
   failed(error: unknown): void {
     const failure = toQuorateError(error);
-    if (failure.code !== 'damaged') return this.#common.onFatal(error);
+    // Missing files may first show as another error, for example in a compaction.
+    const lost = this.#common.storage.lostFile();
+    if (lost === null && failure.code !== 'damaged') return this.#common.onFatal(error);
     if (this.#state.now === 'damaged' || this.#state.now === 'stopping') return;
+    // A removed controller has nothing to keep.
+    if (lost !== null && this.#state.now === 'removed') return this.#replica.member?.stop();
+    this.#state.hasLostFiles = lost !== null;
     const before = this.#state.now;
     this.#state.now = 'damaged';
     this.#services.setLeading(false);
     this.#replica.member?.stop();
     // Wait for the next turn of the event loop: the damage was found inside a turn of the member, or a read.
-    setImmediate(() => this.#liveWithDamage(failure, before));
+    setImmediate(() => (lost === null ? this.#liveWithDamage(failure, before) : this.#liveWithoutFiles(lost)));
+  }
+
+  /** Marks nothing on disk: a directory that was only moved or hidden is intact when it is put back. */
+  #liveWithoutFiles(found: string): void {
+    this.#stopMember();
+    this.#watches.lostPast.stop();
+    this.#watches.directory.reportLoss(found);
+    this.#status.now();
   }
 
   #liveWithDamage(failure: QuorateError, before: NodeState): void {

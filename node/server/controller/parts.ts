@@ -7,7 +7,7 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import { NatsTransport } from '../../cluster/transport/nats-transport.js';
-import { backupsFolderName } from '../../storage/index.js';
+import { BackupFolder, backupsFolderName, transferFolderName } from '../../storage/index.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
 import type { PeerSources } from '../api/peers.js';
@@ -80,6 +80,7 @@ export class Parts {
     this.watches = new Watches(common, {
       isLeader: () => this.services.isLeading,
       onLeftBehind: changes.leftBehind,
+      failed: changes.failed,
       onRivals: () => this.services.rivalsChanged(),
     });
     this.replica = new LocalReplica(common, this.watches, {
@@ -186,7 +187,8 @@ export class Parts {
         ...{ clock, log, alarms: this.watches.alarms },
         meta: () => (state.hasModel ? storage.model.meta() : undefined),
         create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
-        verify: (path) => storage.verifySnapshot(path),
+        folder: new BackupFolder(config.backup.directory),
+        localPath: join(config.dataDirectory, transferFolderName, 'scheduled.snapshot'),
         onChange: () => status.changed(),
       })
     );
@@ -217,7 +219,8 @@ export class Parts {
         history: this.history,
       },
       backupDirectory: this.common.backupDirectory,
-      scheduleDirectory: config.backup?.directory,
+      // Requests get a process of their own, so that they do not wait for a backup.
+      scheduleFolder: config.backup && new BackupFolder(config.backup.directory),
       replica: () => (state.now === 'removed' ? undefined : this.replica.current),
       absence: () => state.absence,
       routers: () => this.services.routers,

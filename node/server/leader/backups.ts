@@ -1,24 +1,18 @@
 /**
  * Scheduled backups: snapshots at a fixed interval, in a folder that may be mounted or synchronised from elsewhere. A
- * snapshot gets its final name only when it is complete (`write-snapshot.ts`), and counts only after it was read back and
+ * snapshot is written in the data directory and then copied by another process (`BackupFolder`), so that a folder that hangs
+ * costs only the backups. The copy gets its final name only when it is complete, and counts only after it was read back and
  * verified. Then older ones are deleted, but only those written by this schedule (`backup-retention.ts`). The status shows the
  * result of the last backup; a failed or overdue backup raises an alarm.
  */
-import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { rm } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ModelMeta } from '../../model/index.js';
-import {
-  manifestOf,
-  namesIn,
-  type SnapshotFile,
-  type SnapshotManifest,
-  type SnapshotOrigin,
-} from '../../storage/index.js';
+import type { BackupFolder, SnapshotFile, SnapshotManifest, SnapshotOrigin } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
@@ -34,13 +28,16 @@ export interface BackupOptions {
   /** Undefined if there is no model to back up. */
   readonly meta: () => ModelMeta | undefined;
   readonly create: (path: string, origin: SnapshotOrigin, sequence: number) => Promise<SnapshotFile>;
-  /** Reads the file whole. */
-  readonly verify: (path: string) => Promise<SnapshotFile>;
+  /** The folder of the schedule. */
+  readonly folder: Pick<BackupFolder, 'run' | 'close'>;
+  /** A path in the data directory for the snapshot, until it is copied. */
+  readonly localPath: string;
   readonly onChange: () => void;
 }
 
 interface OwnBackup {
   readonly path: string;
+  readonly sizeBytes: number;
   readonly manifest: SnapshotManifest;
 }
 
@@ -67,6 +64,8 @@ export class ScheduledBackups {
   /** Monotonic time since when a backup has been possible. */
   #waitingSinceMs: number;
   #isRunning = false;
+  /** The file system on which the folder was found; undefined until it was found once. */
+  #device: number | undefined;
 
   constructor(options: BackupOptions) {
     this.#options = options;
@@ -95,6 +94,7 @@ export class ScheduledBackups {
     this.#cancel = undefined;
     this.#stopLooking?.();
     this.#stopLooking = undefined;
+    this.#options.folder.close();
   }
 
   status(): BackupStatus {
@@ -104,10 +104,12 @@ export class ScheduledBackups {
 
   async #findLast(): Promise<void> {
     const clusterId = this.#options.meta()?.clusterId;
-    const [newest] = clusterId === undefined ? [] : await this.#own(clusterId);
+    const found = await this.#options.folder.run('look', false);
+    this.#device = found?.device;
+    const [newest] = clusterId === undefined || found === null ? [] : await this.#own(found.names, clusterId);
     if (newest === undefined) return;
-    const { path, manifest } = newest;
-    this.#last = { at: manifest.createdAt, path, sizeBytes: statSync(path).size, position: manifest.meta.position };
+    const { path, sizeBytes, manifest } = newest;
+    this.#last = { at: manifest.createdAt, path, sizeBytes, position: manifest.meta.position };
     this.#options.onChange();
   }
 
@@ -133,62 +135,87 @@ export class ScheduledBackups {
   }
 
   async #backUp(clusterId: string): Promise<boolean> {
-    const { schedule, create, verify, clock, log, alarms, nodeId } = this.#options;
+    const { schedule, folder, clock, log, alarms, nodeId } = this.#options;
     const at = clock.now();
     try {
-      mkdirSync(schedule.directory, { recursive: true });
-      this.#removeUnfinished();
-      const older = await this.#own(clusterId);
-      const sequence = (older[0]?.manifest.sequence ?? 0) + 1;
-      const written = await create(join(schedule.directory, this.#nameAt(at)), 'scheduled', sequence);
-      const read = await verify(written.path);
-      if (read.sha256 !== written.sha256)
-        throw new QuorateError('snapshot-invalid', `${written.path} has changed since it was written.`);
+      const names = await this.#namesInSameFolder();
+      await this.#removeUnfinished(names);
+      const older = await this.#own(names, clusterId);
+      const written = await this.#write(this.#nameAt(at), (older[0]?.manifest.sequence ?? 0) + 1);
+      for (const { path } of expired(older, written, schedule.keep)) {
+        await folder.run('remove', basename(path));
+        log.debug('deleted an old backup', { path });
+      }
       const { position } = written.manifest.meta;
       this.#last = { at, path: written.path, sizeBytes: written.sizeBytes, position };
       this.#failure = null;
       this.#waitingSinceMs = clock.monotonicMs();
       alarms.clear(failedKey);
       log.info('wrote a backup', { path: written.path, index: position.index, sizeBytes: written.sizeBytes });
-      for (const { path } of expired(older, written, schedule.keep)) {
-        rmSync(path, { force: true });
-        log.debug('deleted an old backup', { path });
-      }
       return true;
     } catch (error) {
-      const { code, message } = toQuorateError(error);
+      if (this.#stopLooking === undefined) return false;
+      const { code, message, remedy } = toQuorateError(error);
       this.#failure = { at, code, message };
       log.error('backup-failed', 'a scheduled backup failed', { error: message });
       alarms.raise(failedKey, {
         code: failedKey,
         severity: 'error',
         message: `the scheduled backup on ${nodeId} failed: ${message}`,
-        remedy: `Check that ${schedule.directory} exists, is writable and has free space. The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create --node ${nodeId}\`.`,
+        remedy: `${remedy} The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create --node ${nodeId}\`.`,
       });
       return false;
     }
   }
 
-  /** Backups that this schedule wrote for this cluster id, newest first. */
-  async #own(clusterId: string): Promise<readonly OwnBackup[]> {
-    const { directory } = this.#options.schedule;
-    const own: OwnBackup[] = [];
-    for (const name of namesIn(directory).filter((each) => this.#isOwn(each))) {
-      const path = join(directory, name);
-      const { manifest } = manifestOf(path);
-      if (this.#hasWritten(manifest)) own.push({ path, manifest });
-      // Each takes about a millisecond.
-      await nextTurn();
+  /**
+   * Lists the folder, and creates it only if it was never found. When a mount vanishes, its mount point stays behind, and
+   * backups there would fill the local disk while the operator believes that they are elsewhere.
+   */
+  async #namesInSameFolder(): Promise<readonly string[]> {
+    const { folder, schedule } = this.#options;
+    const found = await folder.run('look', this.#device === undefined);
+    const remedy = 'Mount its file system again. If the change is intended, restart the controller.';
+    if (found === null) throw new QuorateError('invalid-path', `${schedule.directory} has vanished`, { remedy });
+    // A file system may get another device number when it is mounted again; the last backup then identifies it.
+    const holdsLast = this.#last !== null && found.names.includes(basename(this.#last.path));
+    if (found.device !== (this.#device ?? found.device) && !holdsLast)
+      throw new QuorateError('invalid-path', `${schedule.directory} is no longer the same file system`, { remedy });
+    this.#device = found.device;
+    return found.names;
+  }
+
+  /** Writes a backup into the folder, and reads it back. */
+  async #write(name: string, sequence: number): Promise<SnapshotFile> {
+    const { create, folder, localPath } = this.#options;
+    try {
+      const local = await create(localPath, 'scheduled', sequence);
+      await folder.run('put', localPath, name);
+      const read = await folder.run('verify', name);
+      if (read.sha256 === local.sha256) return read;
+      throw new QuorateError('snapshot-invalid', `${read.path} has changed since it was written.`);
+    } finally {
+      await rm(localPath, { force: true });
     }
+  }
+
+  /** Backups that this schedule wrote for this cluster id, newest first. */
+  async #own(names: readonly string[], clusterId: string): Promise<readonly OwnBackup[]> {
+    const named = await this.#options.folder.run(
+      'describe',
+      names.filter((name) => this.#isOwn(name)),
+    );
+    const own = named.flatMap(({ path, sizeBytes, manifest }) =>
+      this.#hasWritten(manifest) ? [{ path, sizeBytes, manifest }] : [],
+    );
     return newestFirst(own, clusterId);
   }
 
   /** Removes the unfinished file of a process that was killed while it wrote. */
-  #removeUnfinished(): void {
-    const { directory } = this.#options.schedule;
-    for (const name of readdirSync(directory)) {
+  async #removeUnfinished(names: readonly string[]): Promise<void> {
+    for (const name of names) {
       const finished = /^\.(.+)\.unfinished(-wal|-shm|-journal)?$/.exec(name)?.[1];
-      if (finished !== undefined && this.#isOwn(finished)) rmSync(join(directory, name), { force: true });
+      if (finished !== undefined && this.#isOwn(finished)) await this.#options.folder.run('remove', name);
     }
   }
 

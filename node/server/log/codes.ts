@@ -200,6 +200,19 @@ export const logCodes = {
     meaning: 'The disk of the data directory is full: the controller accepts no writes, but serves reads.',
     remedy: 'Free space there; the controller then continues by itself.',
   },
+  'data-dir-lost': {
+    level: 'error',
+    meaning:
+      'The files of the data directory were deleted, replaced or mounted over. The controller is out of service, but still holds its model.',
+    remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/operations.md.',
+  },
+  'cannot-open-files': {
+    level: 'warn',
+    meaning:
+      'There is no free inode or file descriptor. Writes go on, but snapshots, backups and new connections fail.',
+    remedy: 'Follow the cause in the line.',
+    repeats: true,
+  },
   'disk-slow': {
     level: 'warn',
     meaning:

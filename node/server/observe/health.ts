@@ -63,7 +63,10 @@ function stateFailure({ status }: ControllerFacts): string | null {
     case 'removed':
       return 'removed from its cluster: it serves no requests until `quorate reset` makes it blank';
     case 'damaged':
-      return 'damaged and out of service: run `quorate doctor` on its directory';
+      return (
+        status.alarms.find(({ code }) => code === 'data-dir-lost')?.message ??
+        'damaged and out of service: run `quorate doctor` on its directory'
+      );
     case 'starting':
       return 'starting';
     case 'stopping':

@@ -6,6 +6,8 @@ import type { Clock } from '../../cluster/clock.js';
 export const alarmCodes = [
   'storage-full',
   'disk-slow',
+  'data-dir-lost',
+  'cannot-open-files',
   'writes-stalled',
   'log-damaged',
   'past-lost',

@@ -8,6 +8,7 @@ import type { CommonParts } from '../common/index.js';
 import { Alarms } from '../publish/alarms.js';
 import { Holdings } from '../publish/holdings.js';
 import { CredentialTrial } from './credentials.js';
+import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';
 import { LostPast } from './lost-past.js';
 import { PayloadWatch } from './payload.js';
@@ -21,6 +22,7 @@ export interface WatchEvents {
   readonly isLeader: () => boolean;
   readonly onLeftBehind: (by: string, timeline: Timeline) => void;
   readonly onRivals: () => void;
+  readonly failed: (error: unknown) => void;
 }
 
 export class Watches {
@@ -29,6 +31,7 @@ export class Watches {
   readonly credentials: CredentialTrial;
   readonly lostPast: LostPast;
   readonly disk: DiskNews;
+  readonly directory: DataDirectoryWatch;
   readonly holdings: Holdings;
   readonly payload: PayloadWatch;
   readonly rivals: RivalClusters;
@@ -36,7 +39,7 @@ export class Watches {
   readonly timelines: TimelineWatch;
   readonly versions: VersionWatch;
 
-  constructor(common: CommonParts, { isLeader, onLeftBehind, onRivals }: WatchEvents) {
+  constructor(common: CommonParts, { isLeader, onLeftBehind, onRivals, failed }: WatchEvents) {
     const { config, connections, clock, storage, log, subjects, state, events } = common;
     const { nodeId, dataDirectory } = config;
     const clusterId = (): string | null => state.clusterId();
@@ -57,6 +60,7 @@ export class Watches {
     });
     const disk = { nodeId, dataDirectory, clock, log, alarms, events };
     this.disk = new DiskNews(disk);
+    this.directory = new DataDirectoryWatch({ ...disk, storage, failed });
     this.lostPast = new LostPast({ ...disk, storage });
     this.board = new StatusBoard({
       ...{ connection: connections.service, subjects, clock, nodeId },
@@ -83,11 +87,13 @@ export class Watches {
 
   start(): void {
     this.board.start();
+    this.directory.start();
     this.payload.look();
   }
 
   stop(): void {
     this.board.stop();
+    this.directory.stop();
     this.senders.stop();
     this.payload.stop();
   }
@@ -96,6 +102,8 @@ export class Watches {
 /** Asks the NATS server that a new connection reaches. */
 async function askMaxPayload({ config: { nats, cluster, nodeId } }: CommonParts): Promise<number> {
   const connection = await openConnection({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
+  // The limit of an account arrives after the login.
+  await connection.flush();
   const bytes = connection.info?.max_payload ?? 0;
   await connection.close();
   return bytes;

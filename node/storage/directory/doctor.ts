@@ -17,7 +17,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
@@ -27,7 +27,7 @@ import { stagingFolderName } from '../exchange/install.js';
 import { readModel } from '../model/check-model.js';
 import { inspectSnapshot } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
-import { sizeOf } from './files.js';
+import { sizeOf, trialWrite } from './files.js';
 import { type DirectoryFacts, fitOf, inspectDirectory } from './inspect.js';
 import { type DirectoryLock, lockDirectory, lockFileName } from './lock.js';
 import {
@@ -80,6 +80,7 @@ function examine(directory: string): Examination {
     ...examineRestore(directory),
     ...examineSnapshots(directory),
     examineSpace(facts),
+    ...examineWriting(directory),
   ];
   return { contents, factsAtStart, findings };
 }
@@ -321,6 +322,16 @@ function examineSpace({ directory }: DirectoryFacts): Finding {
   const sentence = `${mebibytes(free)} are free on its disk; ${mebibytes(wanted)} leave room for the log, a snapshot, and an incoming one.`;
   if (free < freeFailBytes) return fail('free-space', sentence, 'Free space before it is started.');
   return free < wanted ? warn('free-space', sentence, 'Free or add space.') : ok('free-space', sentence);
+}
+
+/** A read-only disk, a used-up quota and missing inodes show only when something is written. */
+function examineWriting(directory: string): readonly Finding[] {
+  const error = trialWrite(directory);
+  if (error === undefined) return [];
+  const { code, message, remedy } = toQuorateError(error);
+  // The controller may run as another user than the doctor.
+  const finding = code === 'permission-denied' ? warn : fail;
+  return [finding('writable', `No file can be written: ${message}.`, remedy)];
 }
 
 function mebibytes(bytes: number): string {

@@ -6,6 +6,7 @@ import {
   fsyncSync,
   lchownSync,
   lstatSync,
+  mkdirSync,
   openSync,
   readdirSync,
   readSync,
@@ -15,7 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
 /** Syncs the contents of a file to disk. */
 export function syncFile(path: string): void {
@@ -41,17 +42,37 @@ export function isNoRoom(error: unknown): boolean {
 
 const trialBytes = 64 << 10;
 
-/** Whether the folder accepts a few more bytes. Only a test write shows a quota. */
-export function hasRoom(folder: string): boolean {
+/**
+ * Writes a small file into the folder and removes it; returns the error, if there is one. SQLite does not tell why a system call
+ * failed, and only a write shows a quota.
+ */
+export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
   const path = join(folder, `.room-${process.pid}`);
   try {
-    writeFileSync(path, Buffer.alloc(trialBytes));
-    return true;
+    try {
+      writeFileSync(path, Buffer.alloc(trialBytes));
+    } finally {
+      if (existsSync(path)) rmSync(path, { force: true });
+    }
+    return undefined;
   } catch (error) {
-    return !isNoRoom(error);
-  } finally {
-    rmSync(path, { force: true });
+    return Object.assign(error as NodeJS.ErrnoException, { path: folder });
   }
+}
+
+/** Creates a folder with any missing parents, and syncs their names. Returns the first folder that was created. */
+export function makeFolder(path: string): string | undefined {
+  const made = mkdirSync(path, { recursive: true, mode: 0o700 });
+  if (made === undefined) return undefined;
+  for (let folder = resolve(path); folder.length >= resolve(made).length; folder = dirname(folder)) {
+    try {
+      syncFolder(dirname(folder));
+    } catch (error) {
+      // A parent may allow new entries without allowing to be read.
+      if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
+    }
+  }
+  return made;
 }
 
 export function sizeOf(path: string): number {

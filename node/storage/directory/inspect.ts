@@ -4,7 +4,7 @@
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../../messaging/errors.js';
+import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { relateTimelines } from '../../../messaging/position.js';
 import type { Held } from '../../../messaging/schemas/status.js';
 import type { ModelMeta } from '../../model/store.js';
@@ -259,6 +259,16 @@ function reading<Result>(path: string, work: (database: Connection) => Result): 
   }
 }
 
+/** Errors that say nothing about the contents of a file, so that it must not be called damaged. */
+const isOfTheMachine: ReadonlySet<string> = new Set<ErrorCode>([
+  'not-writable',
+  'permission-denied',
+  'read-only-disk',
+  'storage-full',
+  'too-many-files',
+  'out-of-memory',
+]);
+
 /** Checks that both databases share: existence, owner, version, structure and tables. */
 function inspectDatabase<
   Facts extends { readonly schema: SchemaAge; readonly schemaVersion: number; readonly damage: readonly string[] },
@@ -273,8 +283,7 @@ function inspectDatabase<
   try {
     return reading(path, (database) => inspectOpen(database, schema, thorough, blank, read));
   } catch (error) {
-    // A file without read permission is not damaged.
-    if (error instanceof QuorateError && error.code === 'not-writable') throw error;
+    if (isOfTheMachine.has(toQuorateError(error).code)) throw error;
     return { ...blank, schema: 'current', damage: [sentenceOf(error)] };
   }
 }

@@ -3,12 +3,12 @@
  * databases. The kernel releases it when the process ends, for whatever reason, so it can never be stale.
  */
 
-import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { type Connection, toStorageError } from '../database.js';
 import { Database } from '../sqlite.js';
-import { giveToOwner } from './files.js';
+import { giveToOwner, makeFolder } from './files.js';
 
 export interface DirectoryLock {
   readonly directory: string;
@@ -25,7 +25,7 @@ export function lockDirectory(directory: string): DirectoryLock {
   const path = join(directory, lockFileName);
   let database: Connection | undefined;
   try {
-    const made = mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const made = makeFolder(directory);
     // A new directory gets the owner of the folder around it.
     if (made !== undefined) giveToOwner(made, statSync(dirname(made)));
     database = new Database(path, { timeout: 0 });
@@ -45,7 +45,7 @@ export function lockDirectory(directory: string): DirectoryLock {
     directory,
     release() {
       held.close();
-      giveToOwner(directory);
+      if (existsSync(directory)) giveToOwner(directory);
     },
   };
 }

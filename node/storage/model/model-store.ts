@@ -311,6 +311,12 @@ export class SqliteModelStore implements SelfDurableModelStore {
     return meta;
   }
 
+  /** Copies the model through the open connection, which works even if the file was deleted. Blocks until it is done. */
+  copyTo(path: string): void {
+    this.commit();
+    translate(path, () => this.#database.prepare('VACUUM INTO ?').run(path));
+  }
+
   /** Whether a commit is synced, as SQLite itself says. */
   settings(): ReturnType<typeof settingsOf> {
     return settingsOf(this.#database);

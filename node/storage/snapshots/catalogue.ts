@@ -21,11 +21,12 @@ export interface CataloguedSnapshot {
 export const cataloguedMax = 1_000;
 
 /** Lists snapshots, newest first, without hidden files, folders and side files of SQLite. A missing folder counts as empty. */
-export async function listSnapshots(folder: string): Promise<readonly CataloguedSnapshot[]> {
+export async function listSnapshots(folder: string, onEach?: () => void): Promise<readonly CataloguedSnapshot[]> {
   const found: CataloguedSnapshot[] = [];
   for (const { name, sizeBytes } of filesIn(folder)) {
     const path = join(folder, name);
     found.push({ path, name, sizeBytes, ...manifestOf(path) });
+    onEach?.();
     // Each takes about a millisecond.
     await nextTurn();
   }

@@ -1,14 +1,15 @@
 /** Snapshots made by this controller: those requested by users, and those that followers fetch. */
 import { readdirSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable } from '../../../messaging/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index } from '../../raft/types.js';
-import { emptyFolder, removeDatabase } from '../directory/files.js';
+import { emptyFolder, makeFolder, removeDatabase } from '../directory/files.js';
 import { snapshotsFolderName, transferFolderName } from '../directory/names.js';
 import type { SnapshotFile, SnapshotOrigin } from '../types.js';
 import type { StorageWorker } from './worker.js';
+import { writeSnapshot } from './write-snapshot.js';
 
 export interface ShelfOptions {
   readonly directory: string;
@@ -26,6 +27,7 @@ export class SnapshotShelf {
   readonly #worker: StorageWorker;
   readonly #modelPath: string;
   readonly #meta: () => ModelMeta | undefined;
+  readonly #lostModel: () => ((path: string) => void) | undefined;
   /** The last snapshot for followers, finished or being written. */
   #last: Promise<SnapshotFile> | undefined;
   #next: Promise<SnapshotFile> | undefined;
@@ -33,7 +35,15 @@ export class SnapshotShelf {
   /** Snapshots written since this directory was opened. */
   written = 0;
 
-  constructor(options: ShelfOptions, worker: StorageWorker, modelPath: string, meta: () => ModelMeta | undefined) {
+  /** `lostModel` returns a function that copies the model if its path no longer leads to it, so that the worker cannot. */
+  constructor(
+    options: ShelfOptions,
+    worker: StorageWorker,
+    modelPath: string,
+    meta: () => ModelMeta | undefined,
+    lostModel: () => ((path: string) => void) | undefined,
+  ) {
+    this.#lostModel = lostModel;
     this.#options = options;
     this.#worker = worker;
     this.#modelPath = modelPath;
@@ -51,19 +61,14 @@ export class SnapshotShelf {
     const createdAt = now();
     const name = `${clusterName}-${nodeId}-e${position.timeline.epoch}-${position.indexType}${position.index}-${fileTime(createdAt)}.snapshot`;
     const target = path === undefined ? join(directory, snapshotsFolderName, name) : resolve(path);
-    const file = await this.#worker.run({
-      job: 'write-snapshot',
-      modelPath: this.#modelPath,
-      path: target,
-      author: {
-        softwareVersion,
-        clusterName,
-        createdAt,
-        createdBy: nodeId,
-        origin,
-        ...(sequence === undefined ? {} : { sequence }),
-      },
-    });
+    const author = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin, sequence };
+    const copyTo = this.#lostModel();
+    // This may create the data directory again, which must stay private.
+    if (copyTo !== undefined) makeFolder(dirname(target));
+    const file =
+      copyTo === undefined
+        ? await this.#worker.run({ job: 'write-snapshot', modelPath: this.#modelPath, path: target, author })
+        : writeSnapshot(copyTo, target, author);
     this.written += 1;
     return file;
   }

@@ -1,4 +1,7 @@
-/** The worker thread: runs each job that it receives, and sends one answer for it. See `worker.ts`. */
+/**
+ * The worker thread: runs each job that it receives, and sends one answer for it. See `worker.ts`. Started as a process, it
+ * serves a backup folder instead: see `backup-folder.ts`.
+ */
 import { parentPort } from 'node:worker_threads';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { removeDatabase } from '../directory/files.js';
@@ -6,6 +9,7 @@ import { rewriteCopy } from '../exchange/mode-change.js';
 import { makeRestoredModel } from '../exchange/restored-model.js';
 import { checkModel } from '../model/check-model.js';
 import { compareRestore } from './compare-restore.js';
+import { serveFolderJobs } from './folder-jobs.js';
 import { inspectSnapshot } from './inspect.js';
 import type { Job, JobOutcome, JobResult } from './worker.js';
 import { copyModel, writeSnapshot } from './write-snapshot.js';
@@ -13,7 +17,7 @@ import { copyModel, writeSnapshot } from './write-snapshot.js';
 function perform(job: Job): JobResult[Job['job']] {
   switch (job.job) {
     case 'write-snapshot':
-      return writeSnapshot(job.modelPath, job.path, job.author);
+      return writeSnapshot((path) => copyModel(job.modelPath, path), job.path, job.author);
     case 'inspect-snapshot':
       return inspectSnapshot(job.path);
     case 'copy-for-mode':
@@ -39,4 +43,5 @@ function outcome(job: Job): JobOutcome {
   }
 }
 
-parentPort?.on('message', (job: Job) => parentPort?.postMessage(outcome(job)));
+if (parentPort === null) serveFolderJobs();
+else parentPort.on('message', (job: Job) => parentPort?.postMessage(outcome(job)));

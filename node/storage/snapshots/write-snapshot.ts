@@ -15,8 +15,11 @@ export type SnapshotAuthor = Pick<
   'softwareVersion' | 'clusterName' | 'createdAt' | 'createdBy' | 'origin' | 'sequence'
 >;
 
-/** Writes a snapshot: the file gets its name only when it is complete and synced. Never overwrites a file. */
-export function writeSnapshot(modelPath: string, path: string, author: SnapshotAuthor): SnapshotFile {
+/**
+ * Writes a snapshot: the file gets its name only when it is complete and synced. Never overwrites a file. `copyTo` copies the
+ * model to a path.
+ */
+export function writeSnapshot(copyTo: (path: string) => void, path: string, author: SnapshotAuthor): SnapshotFile {
   if (existsSync(path))
     throw new QuorateError('invalid-request', `${path} exists already.`, {
       remedy: 'Choose another file name.',
@@ -25,7 +28,7 @@ export function writeSnapshot(modelPath: string, path: string, author: SnapshotA
   const unfinished = join(dirname(path), `.${basename(path)}.unfinished`);
   removeDatabase(unfinished);
   try {
-    copyModel(modelPath, unfinished);
+    copyTo(unfinished);
     const manifest = translate(unfinished, () => sealCopy(unfinished, author));
     syncFile(unfinished);
     const file = { path, sizeBytes: sizeOf(unfinished), sha256: sha256OfFile(unfinished), manifest };

@@ -1,0 +1,34 @@
+/**
+ * Notices files that were deleted, replaced or mounted over while they are open. The process could go on writing to such a
+ * file without any error, and nothing of it would be found at the next start.
+ */
+import { statSync } from 'node:fs';
+
+export class OpenFiles {
+  readonly #identities = new Map<string, string | undefined>();
+
+  /** Notes which files these paths lead to now. */
+  opened(...paths: readonly string[]): void {
+    for (const path of paths) this.#identities.set(path, identityOf(path));
+  }
+
+  /** Describes the first path that no longer leads to its file; null if all do. */
+  lost(): string | null {
+    for (const [path, identity] of this.#identities) {
+      try {
+        const found = identityOf(path);
+        if (found !== identity)
+          return `${path} was ${found === undefined ? 'deleted, moved' : 'replaced'} or mounted over`;
+      } catch (error) {
+        // Any other error, such as a missing permission, is no evidence that the file is gone.
+        if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return `the directory of ${path} was replaced`;
+      }
+    }
+    return null;
+  }
+}
+
+function identityOf(path: string): string | undefined {
+  const found = statSync(path, { bigint: true, throwIfNoEntry: false });
+  return found && `${found.dev}:${found.ino}`;
+}

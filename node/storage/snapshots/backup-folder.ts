@@ -1,0 +1,108 @@
+/**
+ * A folder for backups that an operator has named. It may be a network mount whose server is gone, where every call blocks for
+ * ever. So a child process makes all calls, and is killed when it makes no progress. A thread would not do: it cannot be ended
+ * in a system call, and the controller could then not exit.
+ */
+import { type ChildProcess, fork } from 'node:child_process';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { FolderJobs, FolderMessage } from './folder-jobs.js';
+import { StorageWorker } from './worker.js';
+
+type Job = keyof FolderJobs;
+type Given<J extends Job> = Parameters<FolderJobs[J]> extends [string, ...infer Rest] ? Rest : never;
+type Result<J extends Job> = Awaited<ReturnType<FolderJobs[J]>>;
+
+/** Time without progress after which the folder counts as hanging, plus as much again for each `bytesPerPatience`. */
+const defaultPatienceMs = 5_000;
+const bytesPerPatience = 4 << 20;
+/** The start of the process does not depend on the folder, and may be slow on a busy machine. */
+const startPatience = 12;
+/** Patience is counted in ticks, so that time in which the controller itself was paused hardly counts. */
+const ticksPerPatience = 10;
+const idleMaxMs = 10_000;
+
+export class BackupFolder {
+  readonly directory: string;
+  readonly #patienceMs: number;
+  readonly #turns = new StorageWorker();
+  #child: ChildProcess | undefined;
+  #idle: NodeJS.Timeout | undefined;
+  /** The process that hung last. While the kernel has not let it end, no other one is started. */
+  #hung: { readonly child: ChildProcess; readonly atMs: number } | undefined;
+
+  constructor(directory: string, patienceMs = defaultPatienceMs) {
+    this.directory = directory;
+    this.#patienceMs = patienceMs;
+  }
+
+  /** Runs the jobs one after the other. Rejects with the job's error, or with `disk-failed` if the folder hangs. */
+  run<J extends Job>(job: J, ...given: Given<J>): Promise<Result<J>> {
+    // The process answers each job with its own result.
+    return this.#turns.inTurn(() => this.#run([job, this.directory, ...given])) as Promise<Result<J>>;
+  }
+
+  /** Ends the process; a later job starts another. */
+  close(): void {
+    clearTimeout(this.#idle);
+    this.#child?.kill('SIGKILL');
+    this.#child = undefined;
+  }
+
+  async #run(request: readonly unknown[]): Promise<unknown> {
+    const hung = this.#hung;
+    // Jobs that waited behind the one that hung fail at once.
+    if (hung !== undefined && (hung.child.signalCode === null || performance.now() - hung.atMs < this.#patienceMs))
+      throw this.#hangs();
+    this.#hung = undefined;
+    clearTimeout(this.#idle);
+    if (this.#child?.connected !== true) this.#child = startProcess();
+    try {
+      const result = await this.#ask(this.#child, request);
+      this.#idle = setTimeout(() => this.close(), idleMaxMs).unref();
+      return result;
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  #ask(child: ChildProcess, request: readonly unknown[]): Promise<unknown> {
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    let ticksLeft = startPatience * ticksPerPatience;
+    const ticking = setInterval(() => {
+      ticksLeft -= 1;
+      if (ticksLeft > 0) return;
+      this.#hung = { child, atMs: performance.now() };
+      reject(this.#hangs());
+    }, this.#patienceMs / ticksPerPatience);
+    const onMessage = (message: FolderMessage): void => {
+      if (message.type === 'progress') ticksLeft = ticksPerPatience * (1 + message.bytes / bytesPerPatience);
+      else if (message.type === 'done') resolve(message.result);
+      else reject(QuorateError.fromWire(message.error));
+    };
+    const onExit = (): void =>
+      reject(new QuorateError('process-ended', `the process that works in ${this.directory} has ended`));
+    child.on('message', onMessage).on('exit', onExit).on('error', reject);
+    // A process that could not be started has no channel, and reports the error by itself.
+    if (child.connected) child.send(request);
+    return promise.finally(() => {
+      clearInterval(ticking);
+      child.off('message', onMessage).off('exit', onExit).off('error', reject);
+    });
+  }
+
+  #hangs(): QuorateError {
+    return new QuorateError('disk-failed', `${this.directory} does not answer: its mount or its disk hangs`);
+  }
+}
+
+function startProcess(): ChildProcess {
+  const child = fork(new URL('./worker-thread.js', import.meta.url), {
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    execArgv: [],
+  });
+  child.on('error', () => undefined);
+  child.unref();
+  child.channel?.unref();
+  return child;
+}

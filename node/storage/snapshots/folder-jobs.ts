@@ -1,0 +1,103 @@
+/** The jobs of the process that works in a backup folder; see `backup-folder.ts`. Any call here may block for ever. */
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { toQuorateError, type WireError } from '../../../messaging/errors.js';
+import { sizeOf, syncFolder } from '../directory/files.js';
+import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
+import { inspectSnapshot } from './inspect.js';
+
+/** Sent while a job runs. `bytes`: the amount of data that the next step handles in one call. */
+export type FolderMessage =
+  | { readonly type: 'progress'; readonly bytes: number }
+  | { readonly type: 'done'; readonly result: unknown }
+  | { readonly type: 'failed'; readonly error: WireError };
+
+const send = (message: FolderMessage): void => void process.send?.(message);
+const progress = (bytes = 0): void => send({ type: 'progress', bytes });
+const copyBytes = 1 << 20;
+
+export const folderJobs = {
+  /** The file system of the folder and its names; null if the folder is missing and may not be created. */
+  look(folder: string, mayCreate: boolean): { readonly device: number; readonly names: readonly string[] } | null {
+    if (mayCreate) mkdirSync(folder, { recursive: true });
+    const found = statSync(folder, { throwIfNoEntry: false });
+    return found === undefined ? null : { device: found.dev, names: namesIn(folder) };
+  },
+
+  list: (folder: string) => listSnapshots(folder, progress),
+
+  describe: (folder: string, names: readonly string[]) =>
+    names.map((name) => {
+      progress();
+      const path = join(folder, name);
+      return { path, name, sizeBytes: sizeOf(path), ...manifestOf(path) };
+    }),
+
+  /** Copies a file into the folder, where it gets its name only when it is complete and synced. */
+  put(folder: string, source: string, name: string): void {
+    const unfinished = join(folder, `.${name}.unfinished`);
+    try {
+      copy(source, unfinished);
+      renameSync(unfinished, join(folder, name));
+    } catch (error) {
+      rmSync(unfinished, { force: true });
+      throw Object.assign(error as Error, { path: folder });
+    }
+    syncFolder(folder);
+  },
+
+  verify(folder: string, name: string) {
+    const path = join(folder, name);
+    progress(sizeOf(path));
+    return inspectSnapshot(path);
+  },
+
+  remove: (folder: string, name: string): void => rmSync(join(folder, name), { force: true }),
+};
+
+export type FolderJobs = typeof folderJobs;
+
+function copy(source: string, target: string): void {
+  const buffer = Buffer.allocUnsafe(copyBytes);
+  const from = openSync(source, 'r');
+  try {
+    const to = openSync(target, 'wx', 0o644);
+    try {
+      for (let count = readSync(from, buffer); count > 0; count = readSync(from, buffer)) {
+        progress(count);
+        writeFileSync(to, buffer.subarray(0, count));
+      }
+      progress(sizeOf(source));
+      fsyncSync(to);
+    } finally {
+      closeSync(to);
+    }
+  } finally {
+    closeSync(from);
+  }
+}
+
+async function perform([job, ...given]: readonly [keyof FolderJobs, ...unknown[]]): Promise<void> {
+  progress();
+  try {
+    // Both processes come from one build, so the arguments fit the job.
+    send({ type: 'done', result: await (folderJobs[job] as (...given: unknown[]) => unknown)(...given) });
+  } catch (error) {
+    send({ type: 'failed', error: toQuorateError(error).toWire() });
+  }
+}
+
+/** Serves the parent process until it closes the channel. */
+export function serveFolderJobs(): void {
+  process.on('message', (message: Parameters<typeof perform>[0]) => void perform(message));
+}
