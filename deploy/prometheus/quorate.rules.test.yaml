@@ -98,6 +98,10 @@ tests:
         values: 1 1 1 1 0 0 0 0 1x10
       - series: quorate_ready_condition{cluster="c", node="n2", condition="writes"}
         values: 1x20
+      - series: quorate_raft_is_leader{cluster="c", node="n1"}
+        values: 1x20
+      - series: quorate_raft_is_leader{cluster="c", node="n2"}
+        values: 0x20
     alert_rule_test:
       - eval_time: 45s
         alertname: QuorateNoFailureTolerated
@@ -116,11 +120,58 @@ tests:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
               summary: Cluster c takes no writes
-              description: It has a leader, but too few voters store and acknowledge log entries. Reads are served; routers keep the model that they hold.
+              description: It has a leader, but writes are refused or not committed. Reads are served; routers keep the model that they hold.
               remedy: "`quorate status` says which voters, and why; most often their disks are full."
       - eval_time: 150s
         alertname: QuorateNoWrites
         exp_alerts: []
+
+  - name: one controller is cut off, and the others take writes
+    interval: 15s
+    input_series:
+      - series: quorate_ready_condition{cluster="c", node="n1", condition="writes"}
+        values: 1x20
+      - series: quorate_raft_is_leader{cluster="c", node="n1"}
+        values: 1x20
+      - series: quorate_ready_condition{cluster="c", node="n3", condition="writes"}
+        values: 0x20
+      - series: quorate_raft_is_leader{cluster="c", node="n3"}
+        values: 0x20
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: QuorateNoWrites
+        exp_alerts: []
+
+  - name: all targets disappear
+    interval: 15s
+    input_series:
+      - series: up{job="quorate", instance="a:4280"}
+        values: 1x8 stale
+      - series: quorate_info{cluster="c", node="n1"}
+        values: 1x8 stale
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: QuorateTargetsMissing
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: QuorateClusterMissing
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: QuorateTargetsMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, job: quorate }
+            exp_annotations:
+              summary: Prometheus knows no controller
+              description: The job `quorate` has no targets, so no other alert of Quorate can fire.
+              remedy: Check that the controllers run, and the scrape configuration and service discovery of the job `quorate`.
+      - eval_time: 4m
+        alertname: QuorateClusterMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c }
+            exp_annotations:
+              summary: No controller of cluster c is scraped
+              description: The cluster had metrics within the last hour, and has none now.
+              remedy: Check that its controllers run, and that service discovery still lists them.
 
   - name: two leaders, two timelines, two versions
     interval: 1m

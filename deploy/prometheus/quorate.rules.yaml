@@ -14,13 +14,16 @@ groups:
           remedy: Bring enough voters back that a majority runs and reaches NATS (`quorate members`). Where they are lost for good, `quorate recover` on the survivor that holds most.
 
       - alert: QuorateNoWrites
-        expr: min by (cluster) (quorate_ready_condition{condition="writes"}) == 0
+        # Only the leader's view counts: a member that is cut off cannot write, while the cluster can. Without a leader,
+        # QuorateNoLeader fires. A standalone controller has no Raft.
+        expr: >-
+          max by (cluster) (quorate_ready_condition{condition="writes"} unless on (cluster, node) quorate_raft_is_leader == 0) == 0
         for: 15s
         labels:
           severity: critical
         annotations:
           summary: Cluster {{ $labels.cluster }} takes no writes
-          description: It has a leader, but too few voters store and acknowledge log entries. Reads are served; routers keep the model that they hold.
+          description: It has a leader, but writes are refused or not committed. Reads are served; routers keep the model that they hold.
           remedy: "`quorate status` says which voters, and why; most often their disks are full."
 
       - alert: QuorateControllerDown
@@ -32,6 +35,28 @@ groups:
           summary: Controller at {{ $labels.instance }} cannot be scraped
           description: Prometheus gets no answer from the controller at {{ $labels.instance }}; its process is down, or the way to it is cut.
           remedy: Start it again on its directory; it follows on by itself. If it refuses, its last line says why, and `quorate doctor` what it holds.
+
+      - alert: QuorateTargetsMissing
+        # Targets that service discovery has dropped have no `up` series, so no other alert could fire.
+        expr: absent(up{job="quorate"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus knows no controller
+          description: The job `quorate` has no targets, so no other alert of Quorate can fire.
+          remedy: Check that the controllers run, and the scrape configuration and service discovery of the job `quorate`.
+
+      - alert: QuorateClusterMissing
+        # One of several clusters has gone from the job. A cluster that was retired on purpose stops firing after an hour.
+        expr: group by (cluster) (last_over_time(quorate_info[1h])) unless group by (cluster) (quorate_info)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No controller of cluster {{ $labels.cluster }} is scraped
+          description: The cluster had metrics within the last hour, and has none now.
+          remedy: Check that its controllers run, and that service discovery still lists them.
 
       - alert: QuorateNoFailureTolerated
         # Controllers of earlier versions only know who is heard.

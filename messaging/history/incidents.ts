@@ -28,6 +28,7 @@ export interface Incident {
 
 /** Troubles that follow each other within this time belong together. */
 const togetherMs = 10_000;
+const noticedAfterMs = 1_000;
 
 interface Trouble {
   /** Another trouble with this key is a repetition, while this one lasts. */
@@ -37,8 +38,10 @@ interface Trouble {
   readonly weight: number;
   readonly startedAt: number;
   endedAt: number | null;
-  /** Subjects and their predicates. Subjects with the same predicate share a sentence. */
-  readonly told: (readonly [subject: string, words: string])[];
+  /** Subjects, their predicates, and when that happened. Subjects with the same predicate share a sentence. */
+  readonly told: (readonly [subject: string, words: string, at: number])[];
+  /** For a missing leader: the members that reported it. */
+  readonly witnesses?: Set<string>;
 }
 
 interface Group {
@@ -57,7 +60,10 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
     if (event.namespace === 'cluster') readClusterEvent(groups, event, at);
     if (event.namespace === 'alert') readAlarm(groups, event, at);
   }
-  return groups.all.map(asIncident).sort((a, b) => b.startedAt - a.startedAt);
+  return groups.all
+    .filter(({ troubles }) => troubles.length > 0)
+    .map(asIncident)
+    .sort((a, b) => b.startedAt - a.startedAt);
 }
 
 class Groups {
@@ -132,26 +138,29 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       for (const id of ids) groups.stoppedAt.set(id, at);
       return;
     case 'peer.disconnected':
-      for (const id of ids) openAway(groups, event, at, id, at);
+      for (const id of ids) {
+        openAway(groups, event, at, id, at);
+        dismissWitness(groups, id);
+      }
       return;
     case 'controller.started':
       for (const id of ids) readStart(groups, event, at, id);
       return;
     case 'peer.connected':
-      for (const id of ids) groups.close(event, at, away(id), [id, 'came back']);
+      for (const id of ids) groups.close(event, at, away(id), [id, 'came back', at]);
       // Only a leader reports this. The member that missed a leader may have restarted, and will not say that it has one.
       groups.close(event, at, noLeader);
       return;
     case 'member.removed':
     case 'cluster.recovered':
       for (const id of ids) {
-        groups.close(event, at, away(id), [id, 'was removed']);
+        groups.close(event, at, away(id), [id, 'was removed', at]);
         endAlarms(groups, event, at, id);
       }
       return;
     case 'quorum.regained':
       // A leader that only hung, or that one member did not hear, goes on without an election.
-      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again']);
+      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again', at]);
       return;
     case 'members.changed':
       groups.close(event, at, noLeader);
@@ -161,15 +170,11 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     case 'quorum.lost':
     case 'state.is_leaderless':
-      groups.open(event, at, {
-        ...{ key: noLeader, title: 'no leader', weight: 4, startedAt: at },
-        told: [[event.event_src_id, event.eventType === 'quorum.lost' ? 'lost its quorum' : 'heard no leader']],
-      });
-      return;
+      return readLeaderless(groups, event, at);
     case 'writes.resumed':
       return readResumed(groups, event, at);
     case 'leadership.gained':
-      groups.close(event, at, noLeader, [event.leaderId ?? event.event_src_id, 'was elected']);
+      groups.close(event, at, noLeader, [event.leaderId ?? event.event_src_id, 'was elected', at]);
       return;
     case 'operation.finished':
       if (event.operation?.state === 'failed' || event.message?.startsWith('failed:') === true)
@@ -178,11 +183,35 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
   }
 }
 
+/** A member that a leader reports as away hears no leader because it is cut off, while the cluster still has one. */
+function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
+  const { event_src_id: id, eventType } = event;
+  const words = eventType === 'quorum.lost' ? 'lost its quorum' : 'heard no leader';
+  const absence = eventType === 'quorum.lost' ? undefined : groups.find(away(id));
+  if (absence !== undefined) {
+    absence.group.events.add(event);
+    absence.trouble.told.push([id, words, at]);
+    return;
+  }
+  const told: Trouble['told'] = [[id, words, at]];
+  const trouble = { key: noLeader, title: 'no leader', weight: 4, startedAt: at, told, witnesses: new Set<string>() };
+  groups.open(event, at, trouble).witnesses?.add(id);
+}
+
+/** The same, if the member's report came before the leader's. */
+function dismissWitness(groups: Groups, id: string): void {
+  const held = groups.find(noLeader);
+  const witnesses = held?.trouble.witnesses;
+  if (held === undefined || witnesses?.delete(id) !== true || witnesses.size > 0) return;
+  held.group.troubles.splice(held.group.troubles.indexOf(held.trouble), 1);
+  groups.find(away(id))?.trouble.told.push(...held.trouble.told);
+}
+
 /** A controller that starts proves that it was away, also when no leader was there to miss it. */
 function readStart(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   if (groups.find(away(id)) === undefined && event.downMs !== undefined)
     openAway(groups, event, at, id, at - event.downMs);
-  groups.close(event, at, away(id), [id, 'came back']);
+  groups.close(event, at, away(id), [id, 'came back', at]);
   endAlarms(groups, event, at, id);
 }
 
@@ -194,9 +223,15 @@ function endAlarms(groups: Groups, event: ClusterEvent, at: number, id: string):
 function openAway(groups: Groups, event: ClusterEvent, at: number, id: string, since: number): void {
   const stoppedAt = groups.stoppedAt.get(id);
   const wasStopped = stoppedAt !== undefined && since - stoppedAt <= togetherMs;
+  const startedAt = wasStopped ? Math.min(stoppedAt, since) : since;
+  // A leader reports a member only after a second of silence.
+  const silentSince = event.eventType === 'peer.disconnected' && !wasStopped ? since - noticedAfterMs : startedAt;
   groups.open(event, at, {
-    ...{ key: away(id), title: `${id} away`, weight: 2, startedAt: wasStopped ? Math.min(stoppedAt, since) : since },
-    told: [[id, wasStopped ? 'was stopped' : 'did not answer']],
+    key: away(id),
+    title: `${id} away`,
+    weight: 2,
+    startedAt,
+    told: [[id, wasStopped ? 'was stopped' : 'did not answer', silentSince]],
   });
 }
 
@@ -208,15 +243,15 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   const told: Trouble['told'] =
     previousLeaderId === undefined
       ? []
-      : [[previousLeaderId, previousLeaderId === leader ? 'lost the lead' : 'did not answer']];
-  const isElected: Trouble['told'][number] = [leader, 'was elected'];
+      : [[previousLeaderId, previousLeaderId === leader ? 'lost the lead' : 'did not answer', at - waitedMs]];
+  const isElected: Trouble['told'][number] = [leader, 'was elected', at];
   const held =
     recentElection(groups, at) ??
     groups.open(event, at, {
       ...{ key: noLeader, title: 'leader lost', weight: 3, startedAt: at - waitedMs, told },
     });
   if (!held.told.some(([subject, words]) => subject === leader && words === isElected[1])) held.told.push(isElected);
-  held.told.push(['writes', 'waited']);
+  held.told.push(['writes', 'waited', at]);
   held.endedAt ??= at;
   const group = groups.all.find(({ troubles }) => troubles.includes(held));
   if (group === undefined) return;
@@ -240,7 +275,7 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
   if (alarm.state === 'ended') return groups.close(event, at, key);
   groups.open(event, at, {
     ...{ key, title: `${id}: ${alarm.code}`, weight: event.severity === 'error' ? 5 : 1, startedAt: at },
-    told: [[event.message, '']],
+    told: [[event.message, '', at]],
   });
 }
 
@@ -248,7 +283,7 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
   const what = event.message?.replace(/^failed: /u, '') ?? 'an operation';
   const key = `operation ${event.operation?.id ?? eventKeyOf(event)}`;
   groups.open(event, at, {
-    ...{ key, title: 'operation failed', weight: 2, startedAt: at, told: [[`operation failed: ${what}`, '']] },
+    ...{ key, title: 'operation failed', weight: 2, startedAt: at, told: [[`operation failed: ${what}`, '', at]] },
   });
   groups.close(event, at, key);
 }
@@ -284,13 +319,17 @@ const ofSeveral: Readonly<Record<string, string>> = {
 /** `ctrl1 and ctrl2 did not answer; ctrl3 was elected; writes waited 0.4 s` */
 function inWords(troubles: readonly Trouble[], writesWaitedMs: number): string {
   const subjects = new Map<string, Set<string>>();
-  for (const { told } of [...troubles].sort((a, b) => a.startedAt - b.startedAt))
-    for (const [subject, words] of told) subjects.set(words, (subjects.get(words) ?? new Set()).add(subject));
+  for (const [subject, words] of troubles.flatMap(({ told }) => told).sort((a, b) => a[2] - b[2])) {
+    // The sum of all waits stands where the last one ended.
+    if (words === 'waited') subjects.delete(words);
+    if (words === '') subjects.set(subject, new Set());
+    else subjects.set(words, (subjects.get(words) ?? new Set()).add(subject));
+  }
   return [...subjects]
-    .flatMap(([words, names]) => {
-      if (words === '') return [...names];
-      if (words === 'waited') return [`writes waited ${inSeconds(writesWaitedMs)}`];
-      return [`${listed([...names])} ${names.size > 1 ? (ofSeveral[words] ?? words) : words}`];
+    .map(([words, names]) => {
+      if (names.size === 0) return words;
+      if (words === 'waited') return `writes waited ${inSeconds(writesWaitedMs)}`;
+      return `${listed([...names])} ${names.size > 1 ? (ofSeveral[words] ?? words) : words}`;
     })
     .join('; ');
 }
@@ -305,12 +344,26 @@ const threatsToWrites: ReadonlySet<string> = new Set([
 /** Continues "writes …". Only a newly elected leader measures a wait, so a missing figure does not prove that writes went on. */
 export function writesDuring({ writesWaitedMs, events }: Incident): string {
   if (writesWaitedMs !== null) return `waited ${inSeconds(writesWaitedMs)}`;
+  const cutOff = events.flatMap((event) =>
+    event.namespace === 'cluster' && event.eventType === 'peer.disconnected' ? (event.peers ?? []) : [],
+  );
   const kinds = events.map((event) => {
     if (event.namespace === 'alert') return event.alarm?.code ?? '';
-    return event.namespace === 'cluster' ? event.eventType : '';
+    if (event.namespace !== 'cluster') return '';
+    const isCutOff = event.eventType === 'state.is_leaderless' && cutOff.some(({ id }) => id === event.event_src_id);
+    return isCutOff ? '' : event.eventType;
   });
   const starts = kinds.filter((kind) => kind === 'controller.started').length;
   return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'went on';
+}
+
+/** A wait of this length is more than the usual change of leader, which clients bridge by retrying. */
+const outageMs = 2_000;
+
+/** Whether the cluster as a whole took no writes, and not only for an election. Such an incident is an error, not a warning. */
+export function isOutage(incident: Incident): boolean {
+  const { writesWaitedMs } = incident;
+  return writesWaitedMs === null ? writesDuring(incident) !== 'went on' : writesWaitedMs >= outageMs;
 }
 
 /** `0.4 s`, `12 s`, `3 min` */

@@ -135,6 +135,10 @@ export class RouterLink {
         inbox: this.#subjects.inbox('router', router),
         provenEveryMs: limits.provenEveryMs,
         patienceMs: () => limits.provenEveryMs,
+        // A first attempt that fails is reported below.
+        onConnectFailure: (failure) => {
+          if (this.#connection !== null && !this.#closed) handlers.unreachable(failure);
+        },
       });
       if (this.#closed) return await connection.close();
       this.#attempt = 0;

@@ -7,7 +7,7 @@ import {
   NatsEvents,
   openConnection,
 } from '../../messaging/nats/connection.js';
-import { denialOf } from '../../messaging/nats/failure.js';
+import { denialOf, exceededLimitOf } from '../../messaging/nats/failure.js';
 import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { ownFirst } from '../../messaging/nats/server-order.js';
 import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
@@ -277,20 +277,20 @@ async function connectAll(
   const connect = async (purpose: ConnectionName): Promise<NatsConnection> => {
     const options = { ...connectionOptions(config, purpose), noEcho: purpose === 'control' };
     const patienceMs = (): number => (purpose === 'service' ? routersOnline() * patiencePerRouterMs : 0);
-    const connection = await openConnection({ ...options, waitForServer: true, provenEveryMs, patienceMs });
+    const onConnectFailure = ({ message, remedy }: QuorateError): void =>
+      log.warn('nats-waiting', 'still trying to reach NATS', { connection: purpose, error: message, remedy });
+    const connection = await openConnection({
+      ...options,
+      waitForServer: true,
+      provenEveryMs,
+      patienceMs,
+      onConnectFailure,
+    });
     observer.connected(purpose, true);
     return connection;
   };
-  const slow = setTimeout(
-    () => log.warn('nats-waiting', 'still trying to reach NATS', { servers: config.nats.servers }),
-    2_000,
-  );
-  try {
-    const [control, bulk, service] = await Promise.all([connect('control'), connect('bulk'), connect('service')]);
-    return { control, bulk, service };
-  } finally {
-    clearTimeout(slow);
-  }
+  const [control, bulk, service] = await Promise.all([connect('control'), connect('bulk'), connect('service')]);
+  return { control, bulk, service };
 }
 
 /** Closes the connections, with a time limit: a server that hangs never confirms that it has received everything. */
@@ -314,6 +314,7 @@ async function watch(
   for await (const status of connections[name].status()) {
     if (status.type === NatsEvents.Disconnect) {
       observer.connected(name, false);
+      controller.connectionLost(name);
       log.warn('nats-lost', 'lost the connection to NATS', { server: status.server });
       // Clients reach the leader on this connection. If `control` still works, another member can take over.
       if (name === 'service') void connections.control.rtt().then(handOver, () => undefined);
@@ -326,6 +327,7 @@ async function watch(
     if (status.type === NatsEvents.Error) {
       const denied = denialOf(status.error);
       if (denied !== undefined) controller.permissionDenied(denied.subject);
+      if (exceededLimitOf(status.error) === 'subscriptions') controller.subscriptionRefused(name);
       log.warn('nats-error', 'NATS reports an error', { error: status.error.message });
     }
   }

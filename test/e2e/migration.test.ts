@@ -3,6 +3,7 @@
  * is lost, done twice, or refused as old. (Where a process is killed at each step: migration-killed.test.ts.)
  */
 import test, { type ExecutionContext } from 'ava';
+import { readIncidents } from '../../messaging/history/read.js';
 import type { NodeStatus, OperationView, QuorateError, RouterView } from '../../messaging/index.js';
 import { connectRouter } from '../../messaging/router/client.js';
 import { subjectsOf } from '../../messaging/subjects.js';
@@ -127,6 +128,11 @@ test.serial(
     await nothingLost(t, load);
     const { routers: views } = await cluster.api.request('routers.list', {});
     t.deepEqual(positionsOf(views), ['raft 4']);
+    const { incidents } = await readIncidents(cluster.api, { since: 0 });
+    t.false(
+      incidents.some(({ title }) => title.includes('leader')),
+      'a planned migration loses no leader',
+    );
   },
 );
 

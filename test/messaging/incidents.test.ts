@@ -1,6 +1,6 @@
 /** How events become incidents: their grouping, duration and cause. */
 import test from 'ava';
-import { type Incident, incidentsOf, writesDuring } from '../../messaging/history/incidents.js';
+import { type Incident, incidentsOf, isOutage, writesDuring } from '../../messaging/history/incidents.js';
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../../messaging/index.js';
 
 const began = Date.parse('2026-12-20T10:00:00Z');
@@ -81,10 +81,39 @@ test('without a quorum there is no leader until one is elected', (t) => {
   ]);
   t.like(incident, {
     title: 'no leader',
-    cause: 'c2 did not answer; c2 came back; c1 lost its quorum; c1 was elected; writes waited 17 s',
+    cause: 'c2 did not answer; c1 lost its quorum; c1 was elected; writes waited 17 s; c2 came back',
     writesWaitedMs: 17_000,
   });
+  t.true(incident && isOutage(incident));
   t.is(incident && took(incident), 21);
+});
+
+test('a member that was cut off from a working leader was away, whichever of the two reported first', (t) => {
+  for (const reportedAt of [0.9, 1.3]) {
+    const [incident, another] = incidentsOf([
+      said(reportedAt, 'c3', 'state.is_leaderless'),
+      said(1.1, 'c1', 'peer.disconnected', about('c3')),
+      said(180, 'c3', 'quorum.regained', { leaderId: 'c1' }),
+      said(180.1, 'c1', 'peer.connected', about('c3')),
+    ]);
+    t.is(another, undefined);
+    t.like(incident, { title: 'c3 away', cause: 'c3 did not answer; c3 heard no leader; c3 came back' });
+    t.is(incident && writesDuring(incident), 'went on');
+    t.false(incident && isOutage(incident));
+  }
+});
+
+test('a leader that was cut off costs one election, however long it stays away', (t) => {
+  const [incident] = incidentsOf([
+    said(0.3, 'c2', 'leadership.gained', { leaderId: 'c2' }),
+    said(0.3, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 300 }),
+    said(0.4, 'c1', 'quorum.lost'),
+    said(1.3, 'c2', 'peer.disconnected', about('c1')),
+    said(1.4, 'c1', 'state.is_leaderless'),
+    said(180, 'c2', 'peer.connected', about('c1')),
+  ]);
+  t.like(incident, { title: 'leader lost', writesWaitedMs: 300 });
+  t.false(incident && isOutage(incident));
 });
 
 test('several elections in one incident are told in one sentence, with all that writes waited', (t) => {

@@ -204,6 +204,23 @@ test('a router in sync is shown so', (t) => {
   );
 });
 
+test('a frozen router is not in sync once its heartbeat is overdue, nor when it wakes up far behind', (t) => {
+  for (const [frozenMs, wakesAt] of [
+    [1_000, 50],
+    [1_000, 60],
+    [2_500, 700],
+  ] as const) {
+    const { presence } = new Member();
+    const later = { ...standing, model: at(1_200) };
+    presence.listened(0);
+    presence.heartbeat(beat('r1', { position: at(50) }), { ...standing, model: at(50) }, 0);
+    for (let nowMs = 500; nowMs <= frozenMs; nowMs += 500) presence.listened(nowMs);
+    t.is(presence.view(later, frozenMs)[0]?.inSync, frozenMs === 1_000);
+    presence.heartbeat(beat('r1', { position: at(wakesAt) }), later, frozenMs);
+    t.false(presence.view(later, frozenMs)[0]?.inSync);
+  }
+});
+
 test('a router that follows a model which changes all the time is in sync; one that stands still is not', (t) => {
   const { presence } = new Member();
   const inSync = (): readonly boolean[] => presence.view({ ...standing, model: at(99) }, 0).map((view) => view.inSync);

@@ -6,6 +6,7 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
+import { natsFailureOf } from '../../../messaging/nats/failure.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import {
   type ApiBatchAnswer,
@@ -70,10 +71,13 @@ const retryAfterFullMs = 1_000;
 /** Default of NATS, used until the server has announced its own limit. */
 const maxPayloadDefault = 1024 * 1024;
 
+export type LeaderSubject = 'untested' | 'works' | 'denied';
+
 export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #subscriptions: Subscription[] = [];
   #leader: Subscription | undefined;
+  #leaderSubject: LeaderSubject = 'untested';
   #any: Subscription | undefined;
   /** Requests that were begun and not answered yet. */
   #running = 0;
@@ -117,7 +121,9 @@ export class ApiServer {
     return this.#running + this.#queue.depth;
   }
 
+  /** Has no effect if the server has started already. */
   start(): void {
+    if (this.#subscriptions.length > 0) return;
     const { subjects, nodeId } = this.#options;
     this.#subscriptions.push(this.#subscribe(subjects.apiTo(nodeId)), this.#subscribe(subjects.apiTo('all')));
   }
@@ -136,11 +142,28 @@ export class ApiServer {
     }
   }
 
+  /** What is known about the subscription on which writes arrive. NATS does not say which one it refuses for a limit. */
+  get leaderSubject(): LeaderSubject {
+    return this.#leaderSubject;
+  }
+
+  connectionLost(): void {
+    if (this.#leaderSubject === 'works') this.#leaderSubject = 'untested';
+  }
+
   /** Turns answers to requests for the leader on or off. */
   setLeading(leading: boolean): void {
     if (leading === (this.#leader !== undefined)) return;
+    this.#leaderSubject = 'untested';
     if (leading) {
-      this.#leader = this.#subscribe(this.#options.subjects.apiTo('leader'));
+      this.#leader = this.#options.connection.subscribe(this.#options.subjects.apiTo('leader'), {
+        callback: (error, message) => {
+          if (error === null) {
+            this.#leaderSubject = 'works';
+            this.#take(message);
+          } else if (natsFailureOf(error) === 'not-permitted') this.#leaderSubject = 'denied';
+        },
+      });
     } else {
       // Requests that arrived already get a refusal instead of no answer.
       this.#leader?.drain().catch(() => undefined);

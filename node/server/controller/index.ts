@@ -201,6 +201,16 @@ export class Controller {
     this.#watches.credentials.denied(subject);
   }
 
+  /** Called when NATS refuses a subscription because of a limit. */
+  subscriptionRefused(name: ConnectionName): void {
+    this.#watches.subscriptions.refused(name);
+  }
+
+  connectionLost(name: ConnectionName): void {
+    this.#watches.subscriptions.disconnected(name);
+    if (name === 'service') this.#parts.api.connectionLost();
+  }
+
   /** Called when a connection to NATS is back after an interruption. */
   connectionRestored(name: ConnectionName): void {
     if (name === 'service') this.#services.connectionRestored();
@@ -263,6 +273,8 @@ export class Controller {
   // ---------------------------------------------------------------------------------------------------------- the member
 
   #startMember(): void {
+    // If NATS limits subscriptions, those that answer `quorate status` must come first.
+    this.#parts.api.start();
     this.#state.now = 'member';
     let member: Member;
     try {
@@ -278,6 +290,7 @@ export class Controller {
   }
 
   #startStandalone(): void {
+    this.#parts.api.start();
     this.#state.now = 'standalone';
     const replica = this.#replica.createStandalone();
     this.#services.start();

@@ -63,6 +63,7 @@ export class Report {
         routers: services.routers?.presence() ?? { online: 0, known: 0 },
         counters,
         alarms: watches.alarms.list(),
+        leaderSubject: api.leaderSubject,
         ignoredSettings,
         operation: services.operations?.running() ?? null,
         logTimeline: state.logTimeline(),

@@ -78,8 +78,12 @@ export class LeadershipNews {
     });
   }
 
+  /** Forgets the leadership too: the first leader after a migration follows no lost one. */
   stop(): void {
     this.#cancelWatch();
+    this.#ledTerm = null;
+    this.#ledUntilMs = undefined;
+    this.#toldOfLoss = this.#toldLeaderless = false;
   }
 
   #lost(ledTerm: number, term: number, leader: string | undefined): void {

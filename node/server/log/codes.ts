@@ -28,7 +28,7 @@ export const logCodes = {
   },
   'nats-waiting': {
     level: 'warn',
-    meaning: 'No NATS server has answered since the start; the controller keeps trying.',
+    meaning: 'The controller cannot connect to a NATS server, and keeps trying; the line has the reason.',
     remedy: 'Check --nats, the server and the network; `quorate check nats` tests everything that is needed.',
   },
   insecure: {
@@ -75,6 +75,17 @@ export const logCodes = {
     meaning: 'The NATS server reports an error on a connection, such as a subject that the credentials do not allow.',
     remedy: 'Find the missing subjects with `quorate check nats --role controller`, and grant them to the user.',
     repeats: true,
+  },
+  'nats-subscriptions': {
+    level: 'warn',
+    meaning: 'NATS refused a subscription because of a limit, so some requests or messages do not arrive.',
+    remedy: 'Raise the limit of subscriptions of the account, the user or the server; `quorate check nats` tests it.',
+    repeats: true,
+  },
+  'credentials-expire': {
+    level: 'warn',
+    meaning: 'A JWT or certificate for NATS has less than a fifth of its validity left, and less than 14 days.',
+    remedy: 'Replace the file with a renewed one. It is read at the next connect, without a restart.',
   },
   'sender-mismatch': {
     level: 'warn',

@@ -21,6 +21,8 @@ export const alarmCodes = [
   'lost-log',
   'unsupported-version',
   'nats-max-payload',
+  'nats-subscriptions',
+  'credentials-expire',
   'unknown-operation',
   'sender-mismatch',
   'backup-failed',

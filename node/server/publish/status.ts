@@ -38,6 +38,8 @@ export interface StatusSources {
   readonly routers: { readonly online: number; readonly known: number };
   readonly counters: Readonly<Record<string, number>>;
   readonly alarms: readonly Alarm[];
+  /** What is known about the subscription on which writes arrive. */
+  readonly leaderSubject?: 'untested' | 'works' | 'denied';
   readonly ignoredSettings: readonly string[];
   readonly operation: string | null;
   readonly logTimeline: Timeline | null;
@@ -108,18 +110,25 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
   };
 }
 
-/** Alarms under which a leader or a standalone controller receives no writes, or refuses them. */
-const refusingAlarms: ReadonlySet<string> = new Set<AlarmCode>(['standing-aside']);
-
 function refusalOf(
-  { config, storage, replica, alarms }: StatusSources,
+  { config, storage, replica, alarms, leaderSubject }: StatusSources,
   raft: RaftStatus | null,
 ): NodeStatus['writesRefused'] {
   if (replica?.leadership().role !== 'leader') return undefined;
-  // The alarm for a full disk outlasts the fault by some seconds, so a member asks its core.
-  const isFull = raft?.progress.find(({ id }) => id === raft.id)?.full ?? true;
-  const alarm = alarms.find(({ code }) => refusingAlarms.has(code) || (isFull && code === 'storage-full'));
+  const refusesUnder: Readonly<Record<string, boolean>> = {
+    'standing-aside': true,
+    'nats-subscriptions': leaderSubject !== 'works',
+    // This alarm outlasts the fault by some seconds, so a member asks its core.
+    'storage-full': raft?.progress.find(({ id }) => id === raft.id)?.full ?? true,
+  } satisfies Partial<Record<AlarmCode, boolean>>;
+  const alarm = alarms.find(({ code }) => refusesUnder[code] === true);
   if (alarm !== undefined) return { code: alarm.code, message: alarm.message, remedy: alarm.remedy };
+  if (leaderSubject === 'denied')
+    return {
+      code: 'nats-refused',
+      message: `the credentials of ${config.nodeId} do not allow it to receive requests as the leader`,
+      remedy: `Grant the subjects that \`quorate check nats --role controller --id ${config.nodeId}\` names, and restart ${config.nodeId}.`,
+    };
   const pausedBy = storage.model.meta()?.writesPausedBy;
   if (pausedBy !== undefined)
     return {

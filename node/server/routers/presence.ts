@@ -55,10 +55,12 @@ interface Seen {
   /** Position of the model in the answer to the router's hello, and the time of that answer. */
   told: { readonly model: Position | null; readonly atMs: number } | null;
   /**
-   * Whether the last heartbeat showed everything that was there at the one before. Under constant writes, no router ever
-   * holds the very newest change.
+   * Whether the last heartbeat showed that the router keeps up. Under constant writes, no router ever holds the very newest
+   * change.
    */
   follows: boolean;
+  /** Whether a heartbeat is overdue, so that the last one says nothing about the present. */
+  isOverdue: boolean;
   indexTypes: readonly IndexType[] | null;
   /** The router's last report of its contents. */
   report: ModelReport | null;
@@ -67,6 +69,9 @@ interface Seen {
   /** The later of two processes with this id; it is refused while the first is online. */
   twin: number | null;
 }
+
+/** Routers vary the interval of their heartbeats by a tenth. */
+const overdueHeartbeats = 1.3;
 
 /** Messages that prove that a process is alive; a single one may have been under way when the process ended. */
 const heardToLive = 2;
@@ -212,7 +217,10 @@ export class Presence {
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
       report: heartbeat.report ?? seen.report,
       expected: standing,
-      follows: keptUp(heartbeat.position, expected.model) || !isBehind(heartbeat.position, standing.model),
+      follows:
+        (!seen.isOverdue && keptUp(heartbeat.position, expected.model, standing.model)) ||
+        !isBehind(heartbeat.position, standing.model),
+      isOverdue: false,
     });
     this.#compare(seen);
     if (isLeaving) return null;
@@ -257,6 +265,7 @@ export class Presence {
     if (sinceMs > heartbeatMs * 2) this.listenAgain();
     for (const seen of this.#routers.values()) {
       const silentMs = this.#listenedMs - Math.max(seen.silentSince, this.#silenceCountsFrom);
+      seen.isOverdue ||= this.#listenedMs - seen.silentSince > heartbeatMs * overdueHeartbeats;
       if (!seen.online || silentMs <= heartbeatMs * heartbeatsMissedMax) continue;
       seen.online = false;
       this.#compare(seen);
@@ -367,6 +376,7 @@ export class Presence {
       expected: { model: null, endpoints: null },
       told: null,
       follows: false,
+      isOverdue: false,
       indexTypes: null,
       report: null,
       before: null,
@@ -418,7 +428,7 @@ function syncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, '
   if (contents !== undefined) return { inSync: false, contents };
   // A router on another history holds another model, whatever its index.
   if (model !== null && !comparable(claim.position, model)) return { inSync: false };
-  return { inSync: seen.follows || !isBehind(claim.position, model) };
+  return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(claim.position, model) };
 }
 
 function stateOf(seen: Seen, standing: Standing): keyof RouterStates {
@@ -445,11 +455,13 @@ function awaySentence(seen: Seen, nowMs: number): string {
 }
 
 /**
- * Whether a router at `held` has reached `expected`. A router on an older history has not, because it must first learn of
- * the new one.
+ * Whether a router at `held` has come at least half the way from the model's position at its last heartbeat to the present one.
+ * Reaching the earlier position proves nothing: a router that was frozen there has reached it too. A router on an older history
+ * has not kept up, because it must first learn of the new one.
  */
-function keptUp(held: Position | null, expected: Position | null): boolean {
-  return held !== null && expected !== null && !isBehind(held, expected);
+function keptUp(held: Position | null, before: Position | null, now: Position | null): boolean {
+  if (held === null || before === null || isBehind(held, before)) return false;
+  return now === null || !comparable(before, now) || 2 * held.index >= before.index + now.index;
 }
 
 function isBehind(held: Position | null, expected: Position | null): boolean {

@@ -2,6 +2,8 @@
  * Everything that a controller watches besides its log: the statuses of the other controllers, its disk, its connections,
  * and other clusters of the same name. Findings become alarms in its status.
  */
+
+import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/health/expiry-watch.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { CommonParts } from '../common/index.js';
@@ -15,6 +17,7 @@ import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
 import { StatusBoard } from './status-board.js';
+import { SubscriptionWatch } from './subscriptions.js';
 import { TimelineWatch } from './timelines.js';
 import { VersionWatch } from './versions.js';
 
@@ -36,13 +39,17 @@ export class Watches {
   readonly payload: PayloadWatch;
   readonly rivals: RivalClusters;
   readonly senders: SenderWatch;
+  readonly subscriptions: SubscriptionWatch;
   readonly timelines: TimelineWatch;
   readonly versions: VersionWatch;
+  readonly #common: CommonParts;
+  #stopLookingAtExpiry: (() => void) | undefined;
 
   constructor(common: CommonParts, { isLeader, onLeftBehind, onRivals, failed }: WatchEvents) {
     const { config, connections, clock, storage, log, subjects, state, events } = common;
     const { nodeId, dataDirectory } = config;
     const clusterId = (): string | null => state.clusterId();
+    this.#common = common;
     this.credentials = new CredentialTrial(connections, subjects, nodeId);
     this.alarms = new Alarms(
       clock,
@@ -58,6 +65,7 @@ export class Watches {
         for (const each of Object.values(connections) as NatsConnection[]) each.reconnect().catch(() => undefined);
       },
     });
+    this.subscriptions = subscriptionWatchOf(common, alarms);
     const disk = { nodeId, dataDirectory, clock, log, alarms, events };
     this.disk = new DiskNews(disk);
     this.directory = new DataDirectoryWatch({ ...disk, storage, failed });
@@ -88,20 +96,56 @@ export class Watches {
   start(): void {
     this.board.start();
     this.directory.start();
+    this.#stopLookingAtExpiry = watchExpiry(this.#common, this.alarms);
     this.payload.look();
   }
 
   stop(): void {
     this.board.stop();
     this.directory.stop();
+    this.subscriptions.stop();
+    this.#stopLookingAtExpiry?.();
     this.senders.stop();
     this.payload.stop();
   }
 }
 
+function subscriptionWatchOf(common: CommonParts, alarms: Alarms): SubscriptionWatch {
+  const { config, log, clock, subjects, connections } = common;
+  return new SubscriptionWatch({
+    nodeId: config.nodeId,
+    alarms,
+    log,
+    clock,
+    connect: () => openTrialConnection(common),
+    inbox: subjects.inbox('controller', config.nodeId),
+    reconnect: (name) => void connections[name].reconnect().catch(() => undefined),
+  });
+}
+
+/** Returns a function that ends the watch. */
+function watchExpiry({ config, clock, log }: CommonParts, alarms: Alarms): () => void {
+  const code = 'credentials-expire';
+  const watch = new ExpiryWatch({
+    files: config.nats,
+    now: clock.now,
+    changed: (message) => {
+      if (message === null) return alarms.clear(code);
+      log.warn(code, 'credentials for NATS expire', { found: message });
+      alarms.raise(code, { code, severity: 'warning', message, remedy: expiryRemedy });
+    },
+  });
+  void watch.look();
+  return clock.every(expiryLookEveryMs, () => void watch.look());
+}
+
+function openTrialConnection({ config: { nats, cluster, nodeId } }: CommonParts): Promise<NatsConnection> {
+  return openConnection({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
+}
+
 /** Asks the NATS server that a new connection reaches. */
-async function askMaxPayload({ config: { nats, cluster, nodeId } }: CommonParts): Promise<number> {
-  const connection = await openConnection({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
+async function askMaxPayload(common: CommonParts): Promise<number> {
+  const connection = await openTrialConnection(common);
   // The limit of an account arrives after the login.
   await connection.flush();
   const bytes = connection.info?.max_payload ?? 0;

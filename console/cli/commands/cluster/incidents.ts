@@ -1,5 +1,5 @@
 /** `quorate incidents`: what went wrong, when it ended, and why, from the events that the controllers keep. */
-import { type Incident, inSeconds } from '../../../../messaging/history/incidents.js';
+import { type Incident, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
 import { readIncidents } from '../../../../messaging/history/read.js';
 import { formatDuration, formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
@@ -67,7 +67,12 @@ function columns(out: Output): readonly Column<Incident>[] {
       value: ({ endedAt }) => (endedAt === null ? 'ongoing' : 'ended'),
       paint: ({ endedAt }, text) => out.style(endedAt === null ? 'bad' : 'dim', text),
     },
-    { title: 'INCIDENT', value: (row) => row.title, isName: true },
+    {
+      title: 'INCIDENT',
+      value: (row) => row.title,
+      paint: (row, text) => (isOutage(row) ? out.style('bad', text) : text),
+      isName: true,
+    },
     { title: 'CAUSE', value: (row) => row.cause, widthMin: 20 },
   ];
 }

@@ -1,5 +1,6 @@
 /** `quorate router`: runs the reference router. */
 import { mkdirSync } from 'node:fs';
+import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/text/log-line.js';
@@ -64,6 +65,15 @@ export const routerCommand = defineCommand({
     mkdirSync(given.dataDirectory, { recursive: true });
     await runDaemon(context, given, async (daemon) => {
       const log = routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel);
+      const expiry = new ExpiryWatch({
+        files: credentials,
+        now: Date.now,
+        changed: (found) => {
+          if (found !== null)
+            log('warn', 'credentials for NATS expire', { code: 'credentials-expire', found, remedy: expiryRemedy });
+        },
+      });
+      setInterval(() => void expiry.look(), expiryLookEveryMs).unref();
       const { runRouterAgent } = await import('../../../../messaging/router/index.js');
       await runRouterAgent({
         cluster: given.cluster,
