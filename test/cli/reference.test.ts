@@ -3,12 +3,16 @@
 import test from 'ava';
 import { allSettings } from '../../console/cli/commands/help/help.js';
 import { commands } from '../../console/cli/commands/index.js';
-import { jsonOutputs } from '../../console/cli/output/json-output.js';
 import { isDangerous, type WorkflowName } from '../../messaging/schemas/operations.js';
 import { byCodeUnit } from '../../node/model/index.js';
+import { jsonOutputs } from '../docs/json-output.js';
 
 test('every command that prints JSON has a schema for it, and no other has', (t) => {
-  const printing = commands.filter((each) => each.jsonShape !== undefined).map((each) => each.path.join(' '));
+  const withoutJson = ['console', 'node', 'router', 'auth serve', 'completion', 'man'];
+  const printing = commands
+    .filter((each) => each.execute !== undefined)
+    .map((each) => each.path.join(' '))
+    .filter((name) => !withoutJson.includes(name));
   t.deepEqual(Object.keys(jsonOutputs).toSorted(byCodeUnit), printing.toSorted(byCodeUnit));
 });
 
@@ -32,7 +36,6 @@ test('every workflow can be tried, scripted and left alone; what cannot be taken
     if (command === undefined) throw new Error(`there is no command ${words}`);
     const flags = Object.values(command.settings).map(({ flag }) => flag);
     for (const flag of ['dry-run', 'yes', 'detach']) t.true(flags.includes(flag), `${words} --${flag}`);
-    t.truthy(command.jsonShape, `${words} --json`);
     if (isDangerous(workflow as WorkflowName)) t.true(flags.includes('i-understand'), `${words} --i-understand`);
   }
 });

@@ -4,7 +4,6 @@ import { statusCommand } from '../../console/cli/commands/cluster/status.js';
 import { nodeCommand } from '../../console/cli/commands/controller/node.js';
 import { allSettings } from '../../console/cli/commands/help/help.js';
 import { commands } from '../../console/cli/commands/index.js';
-import { errorOutputSchema, type JsonOutput, jsonOutputs } from '../../console/cli/output/json-output.js';
 import { bindings, contexts, keyLabel } from '../../console/keys.js';
 import { errorTable } from '../../messaging/errors.js';
 import { routerLogCodes } from '../../messaging/router/log-codes.js';
@@ -15,6 +14,7 @@ import { metrics } from '../../node/server/observe/metrics.js';
 import { workflows } from '../../node/workflows/all.js';
 import type { Workflow } from '../../node/workflows/definition.js';
 import { alertRules } from '../observe/alert-rules.js';
+import { errorOutputSchema, type JsonOutput, jsonOutputs } from './json-output.js';
 import { tableOf } from './protocol-parts.js';
 
 const code = (text = ''): string => `\`${text}\``;

@@ -174,8 +174,8 @@ function commentsInSchemas(): ReadonlyMap<string, string> {
   const files = [
     ...readdirSync(path.join(messaging, 'schemas')).map((name) => path.join(messaging, 'schemas', name)),
     ...['position.ts', 'errors.ts', 'protocol.ts'].map((name) => path.join(messaging, name)),
-    path.join(checkoutRoot, 'console', 'cli', 'output', 'json-output.ts'),
-    path.join(checkoutRoot, 'console', 'cli', 'output', 'json-output-local.ts'),
+    path.join(checkoutRoot, 'test', 'docs', 'json-output.ts'),
+    path.join(checkoutRoot, 'test', 'docs', 'json-output-local.ts'),
   ];
   const found = new Map<string, string>();
   for (const file of files) {

@@ -3,17 +3,17 @@
  * added; existing ones keep their name and meaning.
  */
 import * as z from 'zod';
-import { wireErrorSchema } from '../../../messaging/errors.js';
-import { positionSchema } from '../../../messaging/position.js';
-import { versionRangeSchema } from '../../../messaging/protocol.js';
-import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { pastChangeSchema, undoPlanSchema } from '../../../messaging/schemas/changes.js';
-import { eventSchema } from '../../../messaging/schemas/events.js';
-import { entitySchema } from '../../../messaging/schemas/model.js';
-import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
-import { routerViewSchema } from '../../../messaging/schemas/router.js';
-import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
-import { contextSchema } from '../config/contexts.js';
+import { contextSchema } from '../../console/cli/config/contexts.js';
+import { wireErrorSchema } from '../../messaging/errors.js';
+import { positionSchema } from '../../messaging/position.js';
+import { versionRangeSchema } from '../../messaging/protocol.js';
+import { apiVerbs } from '../../messaging/schemas/api.js';
+import { pastChangeSchema, undoPlanSchema } from '../../messaging/schemas/changes.js';
+import { eventSchema } from '../../messaging/schemas/events.js';
+import { entitySchema } from '../../messaging/schemas/model.js';
+import { operationPlanSchema, operationViewSchema } from '../../messaging/schemas/operations.js';
+import { routerViewSchema } from '../../messaging/schemas/router.js';
+import { nodeStatusSchema } from '../../messaging/schemas/status.js';
 import * as local from './json-output-local.js';
 
 export interface JsonOutput {

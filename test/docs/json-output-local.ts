@@ -3,13 +3,13 @@
  * the cluster.
  */
 import * as z from 'zod';
-import { positionSchema, timelineSchema } from '../../../messaging/position.js';
-import { snapshotViewSchema } from '../../../messaging/schemas/api.js';
-import { eventSchema } from '../../../messaging/schemas/events.js';
-import { entitySchema } from '../../../messaging/schemas/model.js';
-import { findingSchema } from '../../../messaging/schemas/operations.js';
-import { nodeStatusSchema, silentMemberSchema } from '../../../messaging/schemas/status.js';
-import { contextSchema } from '../config/contexts.js';
+import { contextSchema } from '../../console/cli/config/contexts.js';
+import { positionSchema, timelineSchema } from '../../messaging/position.js';
+import { snapshotViewSchema } from '../../messaging/schemas/api.js';
+import { eventSchema } from '../../messaging/schemas/events.js';
+import { entitySchema } from '../../messaging/schemas/model.js';
+import { findingSchema } from '../../messaging/schemas/operations.js';
+import { nodeStatusSchema, silentMemberSchema } from '../../messaging/schemas/status.js';
 
 const remarkSchema = z.object({ kind: z.string(), name: z.string(), why: z.string() });
 const countsSchema = z.record(z.string(), z.number());
