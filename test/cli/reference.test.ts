@@ -40,6 +40,17 @@ test('every workflow can be tried, scripted and left alone; what cannot be taken
   }
 });
 
+test('every command that changes something takes --yes, and every list takes --watch', (t) => {
+  const changing = /^(?:context (?!list)|auth (?!list|serve)|router enrol|reset|recover)/;
+  const lists = /(?:^| )list$|^(?:members|operations|routers|incidents|model history)$/;
+  for (const command of commands) {
+    const name = command.path.join(' ');
+    const flags = Object.values(command.settings).map(({ flag }) => flag);
+    if (command.changes !== undefined || changing.test(name)) t.true(flags.includes('yes'), name);
+    if (lists.test(name)) t.true(flags.includes('watch'), name);
+  }
+});
+
 test('every command has a summary without a full stop, and examples that begin with quorate', (t) => {
   for (const command of commands) {
     const name = command.path.join(' ');

@@ -37,7 +37,7 @@ async function exists(name: string): Promise<boolean> {
 }
 
 test.serial('a command whose reader ends finishes its changes', async (t) => {
-  t.like(await inShell(`quorate model create -f ${fileOfServices('head', 200)} | head -1`), { code: 0, stderr: '' });
+  t.like(await inShell(`quorate model create -q -f ${fileOfServices('head', 200)} | head -1`), { code: 0, stderr: '' });
   t.true(await exists('head-199'));
 });
 
@@ -47,13 +47,27 @@ test.serial('the exit code of status does not depend on its reader', async (t) =
 
 test.serial('a command that prints until it is stopped ends with its reader', async (t) => {
   t.like(await inShell('quorate status --watch | true'), { code: 0, stderr: '' });
+  for (const list of ['model list service', 'model history', 'snapshot list', 'incidents', 'context list']) {
+    const { code, stdout } = await inShell(`quorate ${list} --watch --json | head -2`);
+    t.deepEqual(
+      [
+        code,
+        stdout
+          .trim()
+          .split('\n')
+          .map((line) => typeof JSON.parse(line)),
+      ],
+      [0, ['object', 'object']],
+      list,
+    );
+  }
   t.like(await inShell('quorate events --since 0 | true'), { code: 0, stderr: '' });
 });
 
 const withFullDevice = existsSync('/dev/full') ? test.serial : test.serial.skip;
 
 withFullDevice('output to a full disk is a failure with a cause, and the changes are finished', async (t) => {
-  for (const line of ['export', '--help', 'members --watch', `model create -f ${fileOfServices('full', 20)}`]) {
+  for (const line of ['export', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
     const { code, stderr } = await inShell(`quorate ${line} >/dev/full`);
     t.is(code, 1, line);
     t.regex(stderr, /^error: standard output cannot be written: .*no space.*\n {2}.*\n$/i, line);

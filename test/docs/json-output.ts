@@ -65,7 +65,7 @@ const statusSchema = z.object({
     failuresSurvived: z.int().nullable(),
     /** Voters that could keep the cluster going; empty without a leader. */
     ableVoters: z.array(z.string()),
-    /** Whether a leader can commit; null while unknown. */
+    /** Whether a write would be accepted and committed now; null while unknown. */
     takesWrites: z.boolean().nullable(),
     /** Worst first. */
     reasons: z.array(

@@ -67,6 +67,7 @@ test('quorate restore: from a file in hand and from a controller; what it asks, 
   const done = await run(file, '--yes', '--i-understand', cluster.name);
   t.is(done.code, 0, done.stderr);
   t.regex(done.stdout, /good\.snapshot is restored/);
+  t.regex(done.stderr, /To undo it: quorate restore before-restore-\S+ --node n\d/);
   t.deepEqual(await servicesOf(cluster, follower), ['kept0', 'kept1', 'kept2']);
 
   await createServices(api, 'later', 2);

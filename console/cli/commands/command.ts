@@ -60,8 +60,6 @@ interface CommandText {
   /** Paragraphs. */
   readonly description?: string;
   readonly examples: readonly Example[];
-  /** Shape of the output with --json, for the docs; absent if the command prints nothing on stdout. */
-  readonly jsonShape?: string;
   /** Whether the command changes the cluster with these words and flags. If so, the choice of the cluster must be unambiguous. */
   readonly changes?: (words: readonly string[], flags: Sources['flags']) => boolean;
   /** The command normally ends by SIGINT, with exit code 0. */

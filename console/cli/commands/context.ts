@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { clientSettings, setting } from '../config/common.js';
+import { clientSettings, setting, watchSetting, yesSetting } from '../config/common.js';
 import {
   type Context,
   type ContextKey,
@@ -17,6 +17,7 @@ import {
 import { configFilePath } from '../config/file.js';
 import { choice, onOff, type Setting, type SettingTable, text as textOf } from '../config/setting.js';
 import { type Column, tableLines } from '../output/table.js';
+import { printList } from '../output/watch.js';
 import { argument, type CommandContext, defineCommand, defineGroup, usageError } from './command.js';
 
 const nameArgument = argument({
@@ -92,6 +93,7 @@ export const contextAddCommand = defineCommand({
       describe: 'Replace an existing context of this name',
       schema: onOff,
     }),
+    yes: yesSetting,
   },
   examples: [
     {
@@ -103,7 +105,6 @@ export const contextAddCommand = defineCommand({
       line: 'quorate context add staging --nats tls://10.0.0.9:4222 --cluster staging --user alice --password-file ~/.secrets/staging',
     },
   ],
-  jsonShape: '{ name, current, context }; the context by keys of the config file',
   async run({ out, env }, values) {
     if (values.nats === undefined && values.cluster === undefined)
       throw usageError(
@@ -156,11 +157,10 @@ export const contextMarkCommand = defineCommand({
   summary: 'Set how the console shows a context: its label and colour',
   description: 'Without --label and --color, the context is shown like any other again.',
   args: { name: knownName },
-  settings: markSettings,
+  settings: { ...markSettings, yes: yesSetting },
   examples: [
     { comment: 'Make production stand out', line: 'quorate context mark prod --label PRODUCTION --color red' },
   ],
-  jsonShape: '{ name, current, context }; the context by keys of the config file',
   async run(context, { name, ...mark }) {
     const { out, env } = context;
     const { current, byName } = known(context, name);
@@ -176,9 +176,8 @@ export const contextUseCommand = defineCommand({
   path: ['context', 'use'],
   summary: 'Use a context from now on',
   args: { name: knownName },
-  settings: {},
+  settings: { yes: yesSetting },
   examples: [{ comment: 'Use the staging cluster from now on', line: 'quorate context use staging' }],
-  jsonShape: '{ current }',
   async run(context, { name }) {
     const contexts = known(context, name);
     writeContexts(contextsPath(context.env), { ...contexts, current: name });
@@ -201,9 +200,8 @@ export const contextRemoveCommand = defineCommand({
   path: ['context', 'remove'],
   summary: 'Remove a context; the files it names stay',
   args: { name: knownName },
-  settings: {},
+  settings: { yes: yesSetting },
   examples: [{ comment: 'A cluster that no longer exists', line: 'quorate context remove staging' }],
-  jsonShape: '{ removed, current }',
   async run(context, { name }) {
     const contexts = known(context, name);
     const { [name]: _removed, ...byName } = contexts.byName;
@@ -226,18 +224,20 @@ function known({ env }: CommandContext, name: string) {
 export const contextListCommand = defineCommand({
   path: ['context', 'list'],
   summary: 'List the contexts, with the one in use marked',
-  settings: {},
+  settings: { watch: watchSetting },
   examples: [{ comment: 'Which cluster would a command go to?', line: 'quorate context list' }],
-  jsonShape: '{ current, contexts: { NAME: context } }; a context by keys of the config file',
-  async run({ out, env }) {
-    const { current, byName } = readContexts(contextsPath(env));
-    if (out.json) {
-      out.printJson({ current, contexts: byName });
-      return;
-    }
-    const rows = Object.entries(byName).map(([name, context]) => ({ name, context, used: name === current }));
-    if (rows.length === 0) out.note('There is no context yet: `quorate context add NAME --nats URL --cluster NAME`.');
-    else out.print(tableLines(out, rows, columns).join('\n'));
+  async run(context, given) {
+    await printList(context, given, () => {
+      const { current, byName } = readContexts(contextsPath(context.env));
+      const json = { current, contexts: byName };
+      const rows = Object.entries(byName).map(([name, each]) => ({ name, context: each, used: name === current }));
+      if (rows.length > 0) return { json, lines: tableLines(context.out, rows, columns) };
+      return {
+        json,
+        lines: [],
+        notes: ['There is no context yet: `quorate context add NAME --nats URL --cluster NAME`.'],
+      };
+    });
   },
 });
 

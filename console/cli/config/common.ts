@@ -205,6 +205,31 @@ export const clientSettings = {
   }),
 } as const satisfies SettingTable;
 
+/** Every command that changes something takes it, even if it asks nothing, so that a script can always give it. */
+export const yesSetting = setting({
+  flag: 'yes',
+  alias: 'y',
+  group: 'Options',
+  describe: 'Do not ask for confirmation',
+  schema: onOff,
+});
+
+export const dryRunSetting = (describe = 'Only show what it would do'): Setting<boolean> =>
+  setting({ flag: 'dry-run', group: 'Options', describe, schema: onOff });
+
+/** The name that confirms, beside --yes, what cannot be undone. */
+export const understoodSetting = (placeholder: string, describe: string): Setting<string | undefined> =>
+  setting({ flag: 'i-understand', placeholder, group: 'Options', describe, schema: anyText.optional() });
+
+/** For every list. */
+export const watchSetting = setting({
+  flag: 'watch',
+  alias: 'w',
+  group: 'Options',
+  describe: 'Refresh every second, until Ctrl-C',
+  schema: onOff,
+});
+
 /** For commands that change the model or the cluster. */
 export const requestIdSetting = setting({
   flag: 'request-id',

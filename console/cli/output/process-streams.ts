@@ -51,7 +51,7 @@ export async function outputFailure({ stdoutLost, flush }: Io): Promise<QuorateE
   if (stdoutLost?.aborted !== true) return null;
   const cause: NodeJS.ErrnoException = stdoutLost.reason;
   if (cause.code === 'EPIPE' || cause.code === 'ECONNRESET') return null;
-  return new QuorateError('not-writable', `standard output cannot be written: ${reasonOf(cause)}`, {
+  return new QuorateError('output-failed', `standard output cannot be written: ${reasonOf(cause)}`, {
     remedy: 'The output is incomplete, but any changes were made. Free space, or send the output to another file.',
     cause,
   });

@@ -4,17 +4,40 @@ import type { Output } from './output.js';
 
 export const watchEveryMs = 1000;
 
+/** The current state of a list. */
+export interface Shown {
+  /** The document for --json. */
+  readonly json: unknown;
+  readonly lines: readonly string[];
+  /** Remarks for stderr, such as that the list is empty. With --watch they follow the lines. */
+  readonly notes?: readonly string[];
+}
+
 export interface Watch {
   readonly signal: AbortSignal;
   readonly everyMs?: number;
-  /** Returns the current output: a document for --json, and lines of text. */
-  show(): Promise<{ readonly json: unknown; readonly lines: readonly string[] }>;
+  show(): Promise<Shown>;
+}
+
+/** Prints a list once, or with `--watch` repeatedly. `awaited` names the wait for the first answer. */
+export async function printList(
+  { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
+  given: { readonly watch: boolean },
+  show: () => Shown | Promise<Shown>,
+  awaited = 'Asking the leader',
+): Promise<void> {
+  if (given.watch) return watch(out, { signal, show: async () => show() });
+  const { json, lines, notes = [] } = await out.during(awaited, Promise.resolve(show()));
+  if (out.json) out.printJson(json);
+  else if (lines.length > 0) out.print(lines.join('\n'));
+  for (const note of notes) out.note(note);
 }
 
 export async function watch(out: Output, { signal: stop, everyMs = watchEveryMs, show }: Watch): Promise<void> {
   const signal = out.whileRead(stop);
   while (!signal.aborted) {
-    const { json, lines } = await show();
+    const { json, lines: table, notes = [] } = await show();
+    const lines = out.quiet || out.format === 'name' ? table : [...table, ...notes];
     if (signal.aborted) return;
     if (out.json) out.printJsonLine(json);
     else if (out.isTerminal) out.redraw(lines);

@@ -2,7 +2,7 @@
  * The controllers' history of events: read when the console starts, after a reconnect and every minute, and continued with
  * the events that the console hears.
  */
-import { type Incident, incidentsOf, inSeconds } from '../../../messaging/history/incidents.js';
+import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../messaging/history/read.js';
 import { formatAge } from '../../presentation/format.js';
@@ -108,7 +108,7 @@ function rowOfIncident(incident: Incident): IncidentRow {
     key: `incident ${id}`,
     incident,
     at: last === undefined ? startedAt : Date.parse(last),
-    level: endedAt === null ? 'bad' : 'warn',
+    level: endedAt === null || isOutage(incident) ? 'bad' : 'warn',
     type: 'incident',
     source: '',
     sentence,

@@ -1,11 +1,6 @@
-/**
- * Snapshots on the controllers: listed while their screen is open, verified, and prepared for a restore. The restore itself is a
- * workflow with checks and confirmation.
- */
-import { QuorateError } from '../../../messaging/errors.js';
 import { membersOf } from '../../../messaging/health/members.js';
-import type { SnapshotView } from '../../../messaging/schemas/api.js';
 import { formatBytes } from '../../presentation/format.js';
+import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../../presentation/snapshots.js';
 import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
@@ -20,30 +15,20 @@ import {
   withView,
 } from '../state.js';
 
-export interface SnapshotRow extends SnapshotView {
-  /** The controller that holds the file. */
-  readonly node: string;
+export interface SnapshotRow extends ListedSnapshot {
   readonly id: string;
 }
 
 /** Caches the rows of each answer, so that they are not filtered and sorted again for every frame. */
 const rowsOf = new WeakMap<SnapshotData['byNode'], readonly SnapshotRow[]>();
 
-/**
- * Snapshots, newest first. Controllers that share a folder all list the same files; each file is shown once, for the controller
- * that wrote it.
- */
+/** Snapshots, newest first. */
 export function snapshotRows({ snapshots }: State): readonly SnapshotRow[] {
   const known = rowsOf.get(snapshots.byNode);
   if (known !== undefined) return known;
-  const all = [...snapshots.byNode].flatMap(([node, { views }]) =>
-    views.map((view): SnapshotRow => ({ ...view, node, id: `${node}/${view.name}` })),
-  );
-  const ids = new Set(all.map((row) => row.id));
-  const rows = all
-    .filter((row) => row.createdBy === null || row.createdBy === row.node || !ids.has(`${row.createdBy}/${row.name}`))
-    .sort((a, b) => (b.createdAt ?? 0) - (a.createdAt ?? 0) || (a.id < b.id ? -1 : 1))
-    .slice(0, snapshotsMax);
+  const rows = mergedSnapshots([...snapshots.byNode].map(([node, { views }]) => [node, views]))
+    .slice(0, snapshotsMax)
+    .map((each) => ({ ...each, id: snapshotId(each) }));
   rowsOf.set(snapshots.byNode, rows);
   return rows;
 }
@@ -158,19 +143,16 @@ export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restor
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.file === null) return [state, []];
   if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
-  const { state: staged, receivedBytes, node } = answer.outcome.value;
-  if (staged === 'failed') {
-    const error = new QuorateError('snapshot-invalid', `${node} could not read the whole file ${dialog.name}`).toWire();
-    return [withPreparing(state, dialog, { asking: false, error }), []];
-  }
-  if (staged === 'ready')
+  const staging = stagingOf(answer.outcome.value, { name: dialog.name, sizeBytes: dialog.file.sizeBytes });
+  if (staging.type === 'failed')
+    return [withPreparing(state, dialog, { asking: false, error: staging.error.toWire() }), []];
+  if (staging.type === 'ready')
     return beginWorkflow(
       state,
       { workflow: 'restore', ...dialog.file, name: dialog.name },
       { node: dialog.node, name: dialog.name },
     );
-  const part = `${formatBytes(receivedBytes)} of ${formatBytes(dialog.file.sizeBytes)}`;
-  const progress = staged === 'verifying' ? `${node} verifies it` : `${node} has ${part}`;
+  const { progress } = staging;
   return [
     withPreparing(state, dialog, { asking: false, progress, notBefore: state.now + preparingPollMs, error: null }),
     [],

@@ -5,7 +5,7 @@ import { serversOf, withEnrolment } from '../../../auth/deployment.js';
 import { runRegistrar } from '../../../auth/registrar.js';
 import { reload } from '../../../auth/reload.js';
 import { encodeToken } from '../../../auth/token.js';
-import { parentSetting, setting } from '../../config/common.js';
+import { parentSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration } from '../../config/setting.js';
 import { argument, defineCommand } from '../command.js';
 import { stopSignal } from '../signals.js';
@@ -41,11 +41,11 @@ export const authEnrolCommand = defineCommand({
       defaultText: formatDuration(validDefaultMs),
       schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
     }),
+    yes: yesSetting,
   },
   examples: [
     { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
   ],
-  jsonShape: '{ router, token, expiresAt, reload: { done, sentence } }',
   async run({ out }, given) {
     const store = openStore(given.directory);
     const pair = createKeyPair();

@@ -4,9 +4,11 @@ import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
 import { type Identity, withIdentity, withKey, withoutIdentity, withoutOldKey } from '../../../auth/deployment.js';
 import { markRevoked } from '../../../auth/model-mark.js';
-import { setting } from '../../config/common.js';
+import { setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice, onOff } from '../../config/setting.js';
+import type { Output } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
+import { printList, type Shown } from '../../output/watch.js';
 import { defineCommand, usageError } from '../command.js';
 import {
   appliedSentence,
@@ -49,14 +51,13 @@ export const authAddCommand = defineCommand({
       describe: 'Public NKey (U...) of a key created elsewhere',
       schema: anyText.refine(isPublicUserKey, 'is not a public user NKey').optional(),
     }),
+    yes: yesSetting,
   },
   examples: [
     { comment: 'A fourth controller', line: 'quorate auth add controller ctrl4' },
     { comment: 'Somebody who only looks', line: 'quorate auth add operator bob' },
     { comment: 'Somebody who may change everything', line: 'quorate auth add operator alice --access admin' },
   ],
-  jsonShape:
-    '{ role, name, access, publicKey, seedFile, reload: { done, sentence }, seen }; seen: whether NATS was seen to know the key, null where it could not be tried',
   async run({ out }, given) {
     const { role, name } = given;
     checkName(role, name);
@@ -97,13 +98,11 @@ export const authRevokeCommand = defineCommand({
   description:
     'Removes its key from the configuration of nats-server, which closes its connections at once. A router is also disabled in the model, so that all controllers refuse it, count what it still sends, and show it. Remove a controller from its cluster first: `quorate members remove ID`.',
   args: { role: roleArgument, name: nameArgument },
-  settings: { directory: folderSetting, servers: reachSetting },
+  settings: { directory: folderSetting, servers: reachSetting, yes: yesSetting },
   examples: [
     { comment: 'A router that was stolen', line: 'quorate auth revoke router edge-7' },
     { comment: 'An operator who has left', line: 'quorate auth revoke operator bob' },
   ],
-  jsonShape:
-    '{ role, name, reload: { done, sentence }, seen, model }; seen: whether NATS was seen to refuse the key, null where it could not be tried; model: disabled, was-disabled, not-told or null (no router)',
   async run({ out }, given) {
     const { role, name } = given;
     const store = openStore(given.directory);
@@ -158,6 +157,7 @@ export const authRotateCommand = defineCommand({
       describe: 'Create no new key, but end the old one that was kept',
       schema: onOff,
     }),
+    yes: yesSetting,
   },
   examples: [
     { comment: 'At once', line: 'quorate auth rotate operator alice' },
@@ -166,7 +166,6 @@ export const authRotateCommand = defineCommand({
       line: 'quorate auth rotate controller ctrl1 --keep-old && quorate auth rotate controller ctrl1 --drop-old',
     },
   ],
-  jsonShape: '{ role, name, publicKey, seedFile, oldKeyIsGood, reload: { done, sentence }, seen }',
   async run({ out }, given) {
     const { role, name, keepOld, dropOld } = given;
     if (keepOld && dropOld) throw usageError('--keep-old and --drop-old contradict each other', 'Give one of them.');
@@ -224,38 +223,36 @@ interface Row {
 export const authListCommand = defineCommand({
   path: ['auth', 'list'],
   summary: 'List who may connect, who no longer may, and which tokens are still unused',
-  settings: { directory: folderSetting },
+  settings: { directory: folderSetting, watch: watchSetting },
   examples: [
     {
       comment: 'Which routers?',
       line: 'quorate auth list --json | jq -r \'.identities[] | select(.role == "router") | .name\'',
     },
   ],
-  jsonShape:
-    '{ cluster, hosts, identities: [{ role, name, access, publicKey, previousKey, createdAt }], revoked: [{ role, name, publicKey, revokedAt }], enrolments: [{ router, expiresAt }] }',
-  async run({ out }, given) {
-    const { cluster, hosts, identities, revoked, enrolments } = openStore(given.directory).read();
-    if (out.json) {
-      const waiting = enrolments.map(({ router, expiresAt }) => ({ router, expiresAt }));
-      out.printJson({ cluster, hosts, identities, revoked, enrolments: waiting });
-      return;
-    }
-    const rows: readonly Row[] = [
-      ...identities.map((each) => ({
-        ...each,
-        access: each.access ?? '',
-        state: stateOf(each),
-        since: each.createdAt,
-      })),
-      ...enrolments.map(({ router, expiresAt, publicKey }) => ({
-        ...{ role: 'router', name: router, access: '', publicKey },
-        ...{ state: expiresAt > Date.now() ? 'token given out' : 'token expired', since: expiresAt },
-      })),
-      ...revoked.map((each) => ({ ...each, access: '', state: 'revoked', since: each.revokedAt })),
-    ];
-    out.print(tableLines(out, rows, columns).join('\n'));
+  async run(context, given) {
+    await printList(context, given, () => identitiesIn(context.out, given.directory));
   },
 });
+
+function identitiesIn(out: Output, directory: Parameters<typeof openStore>[0]): Shown {
+  const { cluster, hosts, identities, revoked, enrolments } = openStore(directory).read();
+  const waiting = enrolments.map(({ router, expiresAt }) => ({ router, expiresAt }));
+  const rows: readonly Row[] = [
+    ...identities.map((each) => ({
+      ...each,
+      access: each.access ?? '',
+      state: stateOf(each),
+      since: each.createdAt,
+    })),
+    ...enrolments.map(({ router, expiresAt, publicKey }) => ({
+      ...{ role: 'router', name: router, access: '', publicKey },
+      ...{ state: expiresAt > Date.now() ? 'token given out' : 'token expired', since: expiresAt },
+    })),
+    ...revoked.map((each) => ({ ...each, access: '', state: 'revoked', since: each.revokedAt })),
+  ];
+  return { json: { cluster, hosts, identities, revoked, enrolments: waiting }, lines: tableLines(out, rows, columns) };
+}
 
 function stateOf({ previousKey }: Identity): string {
   return previousKey === null ? 'may connect' : 'may connect, with two keys';

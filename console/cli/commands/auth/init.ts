@@ -11,7 +11,7 @@ import { withIdentity } from '../../../auth/deployment.js';
 import { fileNames } from '../../../auth/nats-config.js';
 import { reload } from '../../../auth/reload.js';
 import type { AuthStore } from '../../../auth/store.js';
-import { connectionSettings, setting } from '../../config/common.js';
+import { connectionSettings, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, list, path, text } from '../../config/setting.js';
 import { defineCommand, defineGroup } from '../command.js';
 import { connectionFlags, done, folderSetting, openStore } from './common.js';
@@ -101,6 +101,7 @@ export const authInitCommand = defineCommand({
       defaultText: 'SIGHUP to the nats-server of this machine',
       schema: anyText.optional(),
     }),
+    yes: yesSetting,
   },
   examples: [
     {
@@ -112,8 +113,6 @@ export const authInitCommand = defineCommand({
       line: 'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
     },
   ],
-  jsonShape:
-    '{ directory, cluster, configuration, authority, identities: [{ role, name, access, publicKey, seedFile }] }',
   async run({ out }, given) {
     const store = openStore(given.directory);
     const now = Date.now();
@@ -183,9 +182,9 @@ export const authCertificateCommand = defineCommand({
       defaultText: 'as before',
       schema: z.union([z.undefined(), list(hostSchema)]),
     }),
+    yes: yesSetting,
   },
   examples: [{ comment: 'Before the old certificate expires', line: 'quorate auth certificate' }],
-  jsonShape: '{ hosts, days, certificate, reload: { done, sentence } }',
   async run({ out }, given) {
     const store = openStore(given.directory);
     const now = Date.now();

@@ -62,8 +62,6 @@ export const checkNatsCommand = defineCommand({
       line: 'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
     },
   ],
-  jsonShape:
-    '{ role, name, servers: [{ url, version, serverName, cluster, maxPayload, tls, roundTripMs }], findings: [{ check, outcome, sentence, remedy }] }; outcome of a finding: ok, warn or fail; what could not be learned is null',
   async run({ out }, given) {
     const [{ gatherNats }, { judgeNats }] = await Promise.all([
       import('../../../nats-check/gather.js'),

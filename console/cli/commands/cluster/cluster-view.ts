@@ -5,6 +5,7 @@ import {
   type ClusterFacts,
   type HeardStatus,
   heard,
+  isOvertaken,
   type MemberRow,
   membersOf,
 } from '../../../../messaging/health/members.js';
@@ -68,12 +69,8 @@ export async function followCluster(
   const nodes = new Map<string, HeardStatus>();
   let lastHeardAt: number | null = null;
   const hear = (status: NodeStatus): void => {
-    const before = nodes.get(status.node)?.status;
-    const isLate =
-      before !== undefined &&
-      (before.incarnation > status.incarnation ||
-        (before.incarnation === status.incarnation && before.sequence > status.sequence));
-    if (isLate) return;
+    const before = nodes.get(status.node);
+    if (before !== undefined && isOvertaken(status, before, Date.now())) return;
     lastHeardAt = Date.now();
     nodes.set(status.node, heard(status, lastHeardAt, nodes.get(status.node)));
   };

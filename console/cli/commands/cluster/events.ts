@@ -112,7 +112,6 @@ export const eventsCommand = defineCommand({
       line: 'quorate events --since 1200 --no-follow --json',
     },
   ],
-  jsonShape: 'one event a line, as it is published (docs/protocol.md)',
   async run(context, given) {
     const { since, until } = given;
     if (given.once && since === undefined && until === undefined)

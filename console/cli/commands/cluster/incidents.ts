@@ -2,10 +2,11 @@
 import { type Incident, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
 import { readIncidents } from '../../../../messaging/history/read.js';
 import { formatDuration, formatTime } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { pastTime } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
+import { printList, type Shown } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 
@@ -32,23 +33,30 @@ export const incidentsCommand = defineCommand({
       describe: 'Only until then',
       schema: pastTime().optional(),
     }),
+    watch: watchSetting,
     ...clientSettings,
   },
   examples: [
     { comment: 'Why did writes stop an hour ago?', line: 'quorate incidents --since 2h' },
     { comment: 'Everything that happened then', line: 'quorate events --since 2h --until 1h' },
   ],
-  jsonShape: '{ incidents: [{ id, title, cause, startedAt, endedAt, writesWaitedMs, events }], keptSince }',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const since = given.since ?? Date.now() - sinceDefaultMs;
-      const read = await out.during('Reading the history', readIncidents(client, { since, until: given.until }));
-      const { incidents, keptSince } = read;
-      if (out.json) return out.printJson(read);
-      if (incidents.length > 0) out.print(tableLines(out, incidents, columns(out)).join('\n'));
-      else out.note(`No incident since ${formatTime(Math.max(since, keptSince ?? since))}.`);
-      if (keptSince !== null && keptSince > since) out.note(`The history begins at ${formatTime(keptSince)}.`);
+      const show = async (): Promise<Shown> => {
+        const json = await readIncidents(client, { since, until: given.until });
+        const { incidents, keptSince } = json;
+        const notes =
+          keptSince !== null && keptSince > since ? [`The history begins at ${formatTime(keptSince)}.`] : [];
+        if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns(out)), notes };
+        return {
+          json,
+          lines: [],
+          notes: [`No incident since ${formatTime(Math.max(since, keptSince ?? since))}.`, ...notes],
+        };
+      };
+      await printList(context, given, show, 'Reading the history');
     });
   },
 });

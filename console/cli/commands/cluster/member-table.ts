@@ -2,19 +2,9 @@
 
 import { lagOf, type MemberRow } from '../../../../messaging/health/members.js';
 import { formatDuration } from '../../../presentation/format.js';
-import { setting } from '../../config/common.js';
-import { onOff } from '../../config/setting.js';
 import type { Output, Style } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
 import type { ClusterView } from './cluster-view.js';
-
-export const watchSetting = setting({
-  flag: 'watch',
-  alias: 'w',
-  group: 'Options',
-  describe: 'Refresh every second, until Ctrl-C',
-  schema: onOff,
-});
 
 export function memberLines(out: Output, view: ClusterView, rows: readonly MemberRow[] = view.rows): readonly string[] {
   return tableLines(out, rows, columns(out));

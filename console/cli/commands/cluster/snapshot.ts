@@ -1,18 +1,20 @@
 /** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
 import { resolve } from 'node:path';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
-import { clientSettings, requestIdSetting, setting } from '../../config/common.js';
+import type { ListedSnapshot } from '../../../presentation/snapshots.js';
+import { clientSettings, requestIdSetting, setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
+import { printList, type Shown } from '../../output/watch.js';
 import { always, argument, defineCommand, defineGroup, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 import { readCluster } from './cluster-view.js';
+import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
 /** A million entities take half a minute to write, and as long to read. */
 const wholeFileMaxMs = 300_000;
@@ -49,6 +51,7 @@ export const snapshotCreateCommand = defineCommand({
     }),
     requestId: requestIdSetting,
     ...clientSettings,
+    yes: yesSetting,
   },
   examples: [
     { comment: 'On the leader', line: 'quorate snapshot create' },
@@ -57,7 +60,6 @@ export const snapshotCreateCommand = defineCommand({
       line: 'quorate snapshot create --node ctrl2 --name before-upgrade.db',
     },
   ],
-  jsonShape: '{ node, path, sizeBytes, sha256, position }',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
@@ -96,6 +98,7 @@ export const snapshotListCommand = defineCommand({
       defaultText: 'all that are heard',
       schema: text(nodeIdSchema).optional(),
     }),
+    watch: watchSetting,
     ...clientSettings,
   },
   examples: [
@@ -105,56 +108,38 @@ export const snapshotListCommand = defineCommand({
       line: 'quorate snapshot list --json | jq -r \'.snapshots[0] | .node + " " + .path\'',
     },
   ],
-  jsonShape:
-    '{ snapshots: [{ node, name, path, position, createdAt, createdBy, sizeBytes, origin, problem }], silent: [{ node, reason }] }; origin: manual, scheduled or automatic',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
-      const asked =
-        given.node !== undefined
-          ? [given.node]
-          : (await readCluster(client, given.cluster)).rows.filter((row) => row.record !== null).map((row) => row.id);
-      if (asked.length === 0) throw new QuorateError('no-responders');
-      const { snapshots, silent } = await out.during('Asking the controllers', listAll(client, asked));
-      if (out.json) out.printJson({ snapshots, silent });
-      else {
-        if (snapshots.length === 0) out.note('There are none.');
-        else out.print(tableLines(out, snapshots, listColumns(out)).join('\n'));
-        for (const { name, node, problem } of snapshots)
-          if (problem !== null) out.warn(`${name} on ${node}: ${problem}`);
-        for (const { node, reason } of silent) out.warn(`${node} was not asked: ${reason}`);
-      }
-      return silent.length > 0 || snapshots.some(({ problem }) => problem !== null) ? 1 : 0;
+      let problems: readonly string[] = [];
+      const show = async (): Promise<Shown> => {
+        const asked =
+          given.node !== undefined
+            ? [given.node]
+            : (await readCluster(client, given.cluster)).rows.filter((row) => row.record !== null).map((row) => row.id);
+        if (asked.length === 0) throw new QuorateError('no-responders');
+        const json = await listSnapshots(client, asked);
+        problems = problemsOf(json);
+        const lines = json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, listColumns(out));
+        return {
+          json,
+          lines,
+          notes: [...(lines.length === 0 ? ['There are none.'] : []), ...(given.watch ? problems : [])],
+        };
+      };
+      await printList(context, given, show, 'Asking the controllers');
+      if (given.watch) return 0;
+      for (const problem of problems) out.warn(problem);
+      return problems.length > 0 ? 1 : 0;
     });
   },
 });
 
-type ListedSnapshot = SnapshotView & { readonly node: string };
-
-async function listAll(
-  client: ApiClient,
-  nodes: readonly string[],
-): Promise<{
-  readonly snapshots: readonly ListedSnapshot[];
-  readonly silent: readonly { readonly node: string; readonly reason: string }[];
-}> {
-  const answers = await Promise.allSettled(
-    nodes.map(async (node) => ({ node, ...(await client.request('snapshot.list', {}, { node })) })),
-  );
-  const all = answers.flatMap((answer) =>
-    answer.status === 'rejected' ? [] : answer.value.snapshots.map((each) => ({ node: answer.value.node, ...each })),
-  );
-  // Controllers that share a folder all list the same files, so show each file once.
-  const snapshots = all.filter(
-    (each) =>
-      each.createdBy === null ||
-      each.createdBy === each.node ||
-      !all.some((other) => other.name === each.name && other.node === each.createdBy),
-  );
-  const silent = answers.flatMap((answer, place) =>
-    answer.status === 'fulfilled' ? [] : [{ node: nodes[place] ?? '', reason: toQuorateError(answer.reason).message }],
-  );
-  return { snapshots: [...snapshots].sort((one, other) => (other.createdAt ?? 0) - (one.createdAt ?? 0)), silent };
+function problemsOf({ snapshots, silent }: SnapshotList): readonly string[] {
+  return [
+    ...snapshots.flatMap(({ name, node, problem }) => (problem === null ? [] : [`${name} on ${node}: ${problem}`])),
+    ...silent.map(({ node, reason }) => `${node} was not asked: ${reason}`),
+  ];
 }
 
 function listColumns(out: Output): readonly Column<ListedSnapshot>[] {
@@ -206,7 +191,6 @@ export const snapshotVerifyCommand = defineCommand({
     { comment: 'Is this backup good?', line: 'quorate snapshot verify /backup/quorate.snapshot' },
     { comment: 'One on a controller', line: 'quorate snapshot verify before-upgrade.db --node ctrl2' },
   ],
-  jsonShape: '{ node, path, sizeBytes, sha256, position, createdAt, createdBy, origin }; node is null for a file here',
   async run(context, given) {
     const { out } = context;
     const tell = (found: Verified): void => {
@@ -257,7 +241,6 @@ export const snapshotInspectCommand = defineCommand({
   },
   settings: {},
   examples: [{ comment: 'Is this backup good?', line: 'quorate snapshot inspect /backup/quorate.db' }],
-  jsonShape: '{ path, sizeBytes, sha256, manifest }',
   async run({ out }, given) {
     const path = resolve(given.file);
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');

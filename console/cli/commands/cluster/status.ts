@@ -8,13 +8,13 @@ import { withOperation } from '../../../presentation/operation-reasons.js';
 import { cells, wrap } from '../../../presentation/text.js';
 import type { Level } from '../../../theme.js';
 import { glyphs } from '../../../theme.js';
-import { clientSettings } from '../../config/common.js';
+import { clientSettings, watchSetting } from '../../config/common.js';
 import type { Output, Style } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from './cluster-view.js';
-import { memberLines, watchSetting } from './member-table.js';
+import { memberLines } from './member-table.js';
 
 export const statusCommand = defineCommand({
   path: ['status'],
@@ -29,8 +29,6 @@ export const statusCommand = defineCommand({
     { comment: 'Keep looking', line: 'quorate status --watch' },
     { comment: 'In a script: is it healthy?', line: 'quorate status --json | jq -e \'.health.level == "ok"\'' },
   ],
-  jsonShape:
-    '{ at, cluster, health: { level, sentence, failuresSurvived, reasons: [{ code, level, sentence, remedy, node, operation? }] }, operations: [operation], controllers: [status] }; with --watch one such object a line',
   async run(context, given) {
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;

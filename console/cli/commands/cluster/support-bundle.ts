@@ -74,7 +74,6 @@ export const supportBundleCommand = defineCommand({
       line: 'journalctl -u quorate > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
     },
   ],
-  jsonShape: '{ path, sizeBytes, files: [{ name, sizeBytes }], missing: [{ name, error }] }',
   async run(context, given) {
     const { out } = context;
     const bundle = new Bundle();

@@ -27,8 +27,6 @@ export const verifyCommand = defineCommand({
     { comment: 'Do they agree?', line: 'quorate verify' },
     { comment: 'In a script: who is in the minority', line: "quorate verify --json | jq -r '.differing[]'" },
   ],
-  jsonShape:
-    '{ agree, position, groups: [{ sha256, nodes }], agreeing: [id], differing: [id], missing: [{ node, reason }] }; differing: the minority, or all where there is no majority; position is null where fewer than two were compared',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out, signal } = context;

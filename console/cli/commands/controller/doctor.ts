@@ -42,8 +42,6 @@ export const doctorCommand = defineCommand({
       line: 'quorate doctor --data-dir /var/lib/quorate --json | jq \'.findings[] | select(.outcome == "fail")\'',
     },
   ],
-  jsonShape:
-    '{ directory, contents: { cluster, clusterId, node, membership, position, voters, damage }, findings: [{ check, outcome, sentence, remedy }], start: { outcome, rule, ... } }; outcome of a finding: ok, warn or fail',
   async run({ out }, given) {
     const directory = resolve(given.dataDirectory);
     if (!existsSync(directory)) throw noSuchDirectory(directory);

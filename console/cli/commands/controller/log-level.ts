@@ -1,7 +1,7 @@
 /** `quorate log-level`: shows or changes the log level of a running controller. */
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatTime } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration, text } from '../../config/setting.js';
 import { argument, defineCommand, inTarget, usageError } from '../command.js';
 import { withSession } from '../session.js';
@@ -37,12 +37,12 @@ export const logLevelCommand = defineCommand({
       schema: durationMs(1_000, 86_400_000).optional(),
     }),
     ...clientSettings,
+    yes: yesSetting,
   },
   examples: [
     { comment: 'Everything, for ten minutes', line: 'quorate log-level ctrl2 debug --for 10m' },
     { comment: 'Which level is set?', line: 'quorate log-level ctrl2' },
   ],
-  jsonShape: '{ node, level, until }; until: when it goes back, in milliseconds since 1970; null: not by itself',
   async run(context, given) {
     const { node, level, forMs } = given;
     if (level === undefined && forMs !== undefined)

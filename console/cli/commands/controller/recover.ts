@@ -8,7 +8,15 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
 import { listed } from '../../../presentation/format.js';
-import { clientSettings, dataDirectorySetting, requestIdSetting, setting } from '../../config/common.js';
+import {
+  clientSettings,
+  dataDirectorySetting,
+  dryRunSetting,
+  requestIdSetting,
+  setting,
+  understoodSetting,
+  yesSetting,
+} from '../../config/common.js';
 import { anyText, list, onOff, text } from '../../config/setting.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -39,26 +47,9 @@ const optionSettings = {
     describe: 'Confirm that the controller to continue with was removed from the cluster',
     schema: onOff,
   }),
-  dryRun: setting({
-    flag: 'dry-run',
-    group: 'Options',
-    describe: 'Show what the survivors hold, and change nothing',
-    schema: onOff,
-  }),
-  yes: setting({
-    flag: 'yes',
-    alias: 'y',
-    group: 'Options',
-    describe: 'Do not ask for confirmation; needs --i-understand',
-    schema: onOff,
-  }),
-  understood: setting({
-    flag: 'i-understand',
-    placeholder: 'NODE',
-    group: 'Options',
-    describe: 'Id of the survivor to continue with, instead of typing it',
-    schema: anyText.optional(),
-  }),
+  dryRun: dryRunSetting('Show what the survivors hold, and change nothing'),
+  yes: setting({ ...yesSetting, describe: 'Do not ask for confirmation; needs --i-understand' }),
+  understood: understoodSetting('NODE', 'Id of the survivor to continue with, instead of typing it'),
   requestId: requestIdSetting,
 } as const;
 
@@ -112,8 +103,6 @@ export const recoverCommand = defineCommand({
       line: 'quorate recover --data-dir /var/lib/quorate',
     },
   ],
-  jsonShape:
-    '{ node, recovered, survivors: [{ node, membership, removed, lastTerm, lastIndex, commit, applied, timeline, logWhole, entities, lastChangeAt, lacks }], missing: [id], silent: [{ node, heardAt, ... }], mayBeLost: [sentence], position, lastIndex, uncommittedKept, removed: [id], backup }; with --dry-run recovered is false and the last five are null',
   run: (context, given) =>
     given.dataDirectory === undefined
       ? withSession(context, given, ({ client }) => online(context, given, client))

@@ -3,8 +3,8 @@ import { basename, resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { dataDirectorySetting, setting } from '../../config/common.js';
-import { anyText, onOff } from '../../config/setting.js';
+import { dataDirectorySetting, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
+import { onOff } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { type CommandContext, defineCommand } from '../command.js';
@@ -20,40 +20,21 @@ export const resetCommand = defineCommand({
     'Shows what the directory holds, and asks you to type the id of its controller (if that is unknown: the name of the directory). The old contents are moved to backups/reset-TIME inside it, unless you give --no-backup; snapshots stay where they are. If interrupted, it leaves the directory either unchanged or blank. Remove a member from its cluster first: `quorate members remove ID`. Exit code 1 if nothing was reset, unless the directory was blank already.',
   settings: {
     dataDirectory: dataDirectorySetting,
-    dryRun: setting({
-      flag: 'dry-run',
-      group: 'Options',
-      describe: 'Show what the directory holds, and change nothing',
-      schema: onOff,
-    }),
+    dryRun: dryRunSetting('Show what the directory holds, and change nothing'),
     noBackup: setting({
       flag: 'no-backup',
       group: 'Options',
       describe: 'Delete the old contents instead of keeping a backup',
       schema: onOff,
     }),
-    yes: setting({
-      flag: 'yes',
-      alias: 'y',
-      group: 'Options',
-      describe: 'Do not ask for confirmation; needs --i-understand',
-      schema: onOff,
-    }),
-    understood: setting({
-      flag: 'i-understand',
-      placeholder: 'NODE',
-      group: 'Options',
-      describe: 'Id of the controller whose directory it is, instead of typing it',
-      schema: anyText.optional(),
-    }),
+    yes: setting({ ...yesSetting, describe: 'Do not ask for confirmation; needs --i-understand' }),
+    understood: understoodSetting('NODE', 'Id of the controller whose directory it is, instead of typing it'),
   },
   examples: [
     { comment: 'What is in it?', line: 'quorate reset --data-dir /var/lib/quorate --dry-run' },
     { comment: 'Make it blank, after a typed confirmation', line: 'quorate reset --data-dir /var/lib/quorate' },
     { comment: 'In a script', line: 'quorate reset --data-dir /var/lib/quorate --yes --i-understand ctrl1' },
   ],
-  jsonShape:
-    '{ directory, found: { cluster, clusterId, node, membership, position, voters, damage }, warnings, confirmation, reset, backup }; reset is false with --dry-run and where it was blank already, backup null where nothing was kept',
   async run(context, given) {
     const { out } = context;
     const directory = resolve(given.dataDirectory);

@@ -88,9 +88,6 @@ export interface RestoreFromSettings extends Omit<ClientSettings, 'cluster'> {
   readonly restoreFrom: string | undefined;
 }
 
-export const restoreFromJsonShape =
-  '{ directory, node, cluster, clusterId, file: { path, sizeBytes, sha256, cluster, createdAt, createdBy, position }, entities: { KIND: number }, position, restored, start }; with --dry-run restored is false, clusterId and position are null';
-
 export async function restoreFrom(context: CommandContext, given: RestoreFromSettings, from: string): Promise<0> {
   const { out } = context;
   const file = resolve(from);

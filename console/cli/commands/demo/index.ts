@@ -81,8 +81,6 @@ export const demoCommand = defineCommand({
       line: 'quorate demo --keep && quorate status --config ~/.local/state/quorate/demo/quorate.yaml && quorate demo --stop',
     },
   ],
-  jsonShape:
-    'one object a line: { type: "ready", nats, cluster, dataDirectory, configFile, pids }, then with --headless { type: "status", ... } each second and { type: "event", event }',
   async run(context, given) {
     if (given.stop) return stopKept(context, given);
     if (given.keep && given.headless)

@@ -8,7 +8,6 @@ export const versionCommand = defineCommand({
   summary: 'Show the version of this program',
   settings: {},
   examples: [{ comment: 'For a bug report', line: 'quorate version' }],
-  jsonShape: '{ version, protocol: { min, max }, node, platform }',
   async run({ out }) {
     const found = {
       version: softwareVersion,

@@ -49,8 +49,6 @@ export const exportCommand = defineCommand({
     { comment: 'For a spreadsheet', line: 'quorate export --file model.csv' },
     { comment: 'How many of each kind', line: "quorate export | jq '.counts'" },
   ],
-  jsonShape:
-    '{ format, formatVersion, cluster, clusterId, position, exportedAt, softwareVersion, counts, entitiesSha256, entities: [entity] }; with --file { file, position, counts, entitiesSha256 }',
   async run(context, given) {
     const { out, signal } = context;
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');

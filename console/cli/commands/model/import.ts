@@ -19,14 +19,13 @@ import { type ImportOutcome, runImport } from '../../../import-export/run-import
 import { refusalsOf, validateSource } from '../../../import-export/validate.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
-import { clientSettings, setting } from '../../config/common.js';
-import { anyText, choice, onOff } from '../../config/setting.js';
+import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
+import { anyText, choice } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
-import { understoodSettings } from '../operations/confirm-flags.js';
 import { withSession } from '../session.js';
 import { kinds } from './model.js';
 
@@ -54,13 +53,12 @@ export const importCommand = defineCommand({
       describe: 'Kind of all rows of a table that has no column `kind`',
       schema: choice(kinds).optional(),
     }),
-    dryRun: setting({ flag: 'dry-run', group: 'Options', describe: 'Only show what it would do', schema: onOff }),
-    yes: setting({ flag: 'yes', alias: 'y', group: 'Options', describe: 'Do not ask for confirmation', schema: onOff }),
-    understood: setting({
-      ...understoodSettings.understood,
-      describe:
-        'Needed with --yes for an export of OpenZiti that has posture checks, which the policies lose: without-posture-checks',
-    }),
+    dryRun: dryRunSetting(),
+    yes: yesSetting,
+    understood: understoodSetting(
+      'NAME',
+      'Needed with --yes for an export of OpenZiti that has posture checks, which the policies lose: without-posture-checks',
+    ),
     ...clientSettings,
   },
   examples: [
@@ -72,8 +70,6 @@ export const importCommand = defineCommand({
     { comment: 'Routers from a spreadsheet', line: 'quorate import routers.csv --kind router --dry-run' },
     { comment: 'In a script: what was left out', line: "quorate import ziti.yaml --yes --json | jq '.leftOut[]'" },
   ],
-  jsonShape:
-    '{ source, create: { kind: number }, there: { kind: number }, leftOut: [{ kind, name, why }], changed: [{ kind, name, why }], notes: [text] }; without --dry-run also imported, existed, refused: [{ kind, name, why }], verified, position, tookMs',
   async run(context, given) {
     const where = nameOfGiven(given.file);
     const remedy = 'Correct the path; - reads standard input.';

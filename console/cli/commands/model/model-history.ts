@@ -9,9 +9,10 @@ import { entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { formatTime } from '../../../presentation/format.js';
 import { changeText, fieldsOf, valueText } from '../../../presentation/past-changes.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { integer, text } from '../../config/setting.js';
 import { type Column, tableLines } from '../../output/table.js';
+import { printList } from '../../output/watch.js';
 import { argument, type CommandContext, defineCommand, usageError } from '../command.js';
 import { withSession } from '../session.js';
 import { kindArgument, refArgument } from './model.js';
@@ -38,6 +39,7 @@ export const modelHistoryCommand = defineCommand({
       defaultText: String(limitDefault),
       schema: integer(1, 100_000).default(limitDefault),
     }),
+    watch: watchSetting,
     ...clientSettings,
   },
   examples: [
@@ -48,25 +50,17 @@ export const modelHistoryCommand = defineCommand({
       line: 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
     },
   ],
-  jsonShape:
-    '{ changes: [{ position, requestId, by, at, type, entity, before, counts }], position, forgotten }; `before` is null for a creation, and absent if it is not kept',
   async run(context, { kind, ref, limit, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
     return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const found = await out.during('Asking the leader', readHistory(client, { kind, ref, limit }));
-      if (out.json) {
-        const { next: _next, ...shown } = found;
-        out.printJson(shown);
-        return;
-      }
-      if (found.changes.length > 0) out.print(tableLines(out, found.changes, columns(context)).join('\n'));
-      out.note(
-        found.next === null
-          ? `${found.changes.length === 0 ? 'No changes' : 'These are all changes'} after ${formatPosition(found.forgotten)}, where the history begins.`
-          : `There are older ones: --limit ${limit * 5}.`,
-      );
+      await printList(context, given, async () => {
+        const { next, ...json } = await readHistory(client, { kind, ref, limit });
+        const { changes, forgotten } = json;
+        const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} after ${formatPosition(forgotten)}, where the history begins.`;
+        const lines = changes.length === 0 ? [] : tableLines(context.out, changes, columns(context));
+        return { json, lines, notes: [next === null ? all : `There are older ones: --limit ${limit * 5}.`] };
+      });
     });
   },
 });
@@ -114,7 +108,6 @@ export const modelDiffCommand = defineCommand({
     { comment: 'What was changed last?', line: 'quorate model diff router edge-1' },
     { comment: 'What did this change do?', line: 'quorate model diff router edge-1 r42@3' },
   ],
-  jsonShape: '{ change, fields: [{ field, before, after }] }; a value that is not there is left out',
   async run(context, { kind, ref, change, ...given }) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;

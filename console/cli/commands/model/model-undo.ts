@@ -5,7 +5,7 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/schemas/changes.js';
 import { formatTime, plural } from '../../../presentation/format.js';
 import { changeText, countsText, fieldsOfStep, fieldText, undoPartsText } from '../../../presentation/past-changes.js';
-import { clientSettings, requestIdSetting, setting } from '../../config/common.js';
+import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
@@ -39,8 +39,8 @@ export const modelUndoCommand = defineCommand({
         'Undo even if an entity was changed again since: restores the fields that CHANGE affected, and keeps the others',
       schema: onOff,
     }),
-    dryRun: setting({ flag: 'dry-run', group: 'Options', describe: 'Only show what it would do', schema: onOff }),
-    yes: setting({ flag: 'yes', alias: 'y', group: 'Options', describe: 'Do not ask for confirmation', schema: onOff }),
+    dryRun: dryRunSetting(),
+    yes: yesSetting,
     requestId: requestIdSetting,
     ...clientSettings,
   },
@@ -49,7 +49,6 @@ export const modelUndoCommand = defineCommand({
     { comment: 'Preview the undo', line: 'quorate model undo r42@3 --dry-run' },
     { comment: 'Undo it, after a typed confirmation', line: 'quorate model undo r42@3' },
   ],
-  jsonShape: '{ counts: [{ type, kind, count }], position }; with --dry-run the plan',
   async run(context, { change, only, overwrite, dryRun, yes, requestId = newRequestId(), ...given }) {
     return withSession(context, { ...given, requestId }, async ({ client }) => {
       const { out, signal } = context;

@@ -5,17 +5,8 @@ import { nthRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../presentation/entity-document.js';
-import { clientSettings, requestIdSetting, setting } from '../../config/common.js';
-import {
-  anyText,
-  integer,
-  onOff,
-  path,
-  repeated,
-  type SettingTable,
-  type SettingValues,
-  text,
-} from '../../config/setting.js';
+import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
+import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven } from '../given-file.js';
@@ -75,8 +66,6 @@ const inputSettings = {
 } as const satisfies SettingTable;
 type Input = SettingValues<typeof inputSettings>;
 
-const writtenShape = '{ entity, position }; with --file and several documents, one such object a line';
-
 export const modelCreateCommand = defineCommand({
   path: ['model', 'create'],
   summary: 'Create an entity, from flags or from a file',
@@ -95,6 +84,7 @@ export const modelCreateCommand = defineCommand({
     }),
     requestId: requestIdSetting,
     ...clientSettings,
+    yes: yesSetting,
   },
   examples: [
     {
@@ -104,7 +94,6 @@ export const modelCreateCommand = defineCommand({
     { comment: 'From a file, which may hold several documents', line: 'quorate model create -f services.yaml' },
     { comment: 'From standard input', line: 'echo \'{"kind":"identity","name":"alice"}\' | quorate model create -f -' },
   ],
-  jsonShape: writtenShape,
   async run(context, given) {
     const documents = await documentsOf(given, { id: given.id });
     const drafts = documents.map((each) => {
@@ -147,13 +136,18 @@ export const modelUpdateCommand = defineCommand({
       schema: entityNameSchema.optional(),
     }),
   },
-  settings: { ...inputSettings, version: versionSetting, requestId: requestIdSetting, ...clientSettings },
+  settings: {
+    ...inputSettings,
+    version: versionSetting,
+    requestId: requestIdSetting,
+    ...clientSettings,
+    yes: yesSetting,
+  },
   examples: [
     { comment: 'One field', line: 'quorate model update service web --set terminatorStrategy=random' },
     { comment: 'Rename it, and remove a tag', line: 'quorate model update service web --name shop --tag site-' },
     { comment: 'From a file', line: 'quorate model update -f web.yaml' },
   ],
-  jsonShape: writtenShape,
   async run(context, given) {
     const documents = await documentsOf(given, {});
     const updates = documents.map((each): Update => {
@@ -195,9 +189,8 @@ export const modelEditCommand = defineCommand({
     'Opens it in $VISUAL or $EDITOR. If somebody else changes the entity in the meantime, nothing is overwritten.',
   changes: always,
   args: { kind: kindArgument, ref: refArgument },
-  settings: { requestId: requestIdSetting, ...clientSettings },
+  settings: { requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
-  jsonShape: writtenShape,
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
@@ -226,7 +219,7 @@ export const modelDeleteCommand = defineCommand({
   changes: always,
   args: { kind: kindArgument, ref: refArgument },
   settings: {
-    yes: setting({ flag: 'yes', alias: 'y', group: 'Options', describe: 'Do not ask for confirmation', schema: onOff }),
+    yes: yesSetting,
     version: versionSetting,
     requestId: requestIdSetting,
     ...clientSettings,
@@ -238,7 +231,6 @@ export const modelDeleteCommand = defineCommand({
       line: 'quorate model delete service web --yes --if-version 3',
     },
   ],
-  jsonShape: '{ entity, position }; the entity is what it was',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { kind, ref, requestId } = given;

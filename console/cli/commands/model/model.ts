@@ -11,11 +11,12 @@ import {
 } from '../../../../messaging/schemas/model.js';
 import { entityYaml } from '../../../presentation/entity-document.js';
 import { byText, formatCount, formatTime } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, integer, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { didYouMean } from '../../output/suggest.js';
 import { type Column, tableLines } from '../../output/table.js';
+import { printList, type Shown } from '../../output/watch.js';
 import { readCluster } from '../cluster/cluster-view.js';
 import { argument, defineCommand, defineGroup } from '../command.js';
 import { withSession } from '../session.js';
@@ -93,6 +94,7 @@ export const modelListCommand = defineCommand({
       schema: integer(1, 10_000_000).optional(),
     }),
     stale: staleSetting,
+    watch: watchSetting,
     ...clientSettings,
   },
   examples: [
@@ -103,27 +105,23 @@ export const modelListCommand = defineCommand({
       line: "quorate model list service --json | jq '.entities[] | {name, strategy: .spec.terminatorStrategy}'",
     },
   ],
-  jsonShape: '{ entities: [entity], position }; without a kind { counts: { kind: number } }',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const { kind } = given;
-      if (kind === undefined) return listKinds(out, client, given.cluster);
-      const { entities, position } = await out.during('Asking the leader', listAll(client, { ...given, kind }));
-      if (entities.length === 0 && !isKnownKind(kind)) {
-        throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, { remedy: didYouMean(kind, kinds) });
-      }
-      if (out.json) out.printJson({ entities, position });
-      else if (entities.length === 0)
-        out.note(`There is no ${kind}${given.filter === undefined ? '' : ` that holds "${given.filter}"`}.`);
-      else
-        out.print(
-          tableLines(
-            out,
-            entities.toSorted((a, b) => byText(a.name, b.name)),
-            columns(out),
-          ).join('\n'),
-        );
+      if (kind === undefined)
+        return printList(context, given, () => countedKinds(out, client, given.cluster), 'Asking the controllers');
+      return printList(context, given, async () => {
+        const { entities, position } = await listAll(client, { ...given, kind });
+        if (entities.length === 0 && !isKnownKind(kind))
+          throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, { remedy: didYouMean(kind, kinds) });
+        const json = { entities, position };
+        const none = `There is no ${kind}${given.filter === undefined ? '' : ` that holds "${given.filter}"`}.`;
+        if (entities.length === 0) return { json, lines: [], notes: [none] };
+        // A table of a million rows takes long to format, so it is made only if it is shown.
+        const sorted = out.json ? [] : entities.toSorted((a, b) => byText(a.name, b.name));
+        return { json, lines: tableLines(out, sorted, columns(out)) };
+      });
     });
   },
 });
@@ -132,19 +130,16 @@ function isKnownKind(kind: string): boolean {
   return kinds.some((each) => each === kind);
 }
 
-async function listKinds(out: Output, client: ApiClient, cluster: string): Promise<void> {
-  const { rows } = await out.during('Asking the controllers', readCluster(client, cluster));
+async function countedKinds(out: Output, client: ApiClient, cluster: string): Promise<Shown> {
+  const { rows } = await readCluster(client, cluster);
   const known = rows.find((row) => row.leads) ?? rows.find((row) => row.membership === 'voter' && !row.silent);
   if (known === undefined) await client.request('model.list', { kind: 'router', limit: 1 });
   const counts = { ...Object.fromEntries(kinds.map((kind) => [kind, 0])), ...known?.record?.status.storage?.entities };
-  if (out.json) out.printJson({ counts });
-  else
-    out.print(
-      tableLines(out, Object.entries(counts), [
-        { title: 'KIND', value: ([kind]) => kind },
-        { title: 'COUNT', value: ([, count]) => formatCount(count), align: 'right' },
-      ]).join('\n'),
-    );
+  const lines = tableLines(out, Object.entries(counts), [
+    { title: 'KIND', value: ([kind]) => kind },
+    { title: 'COUNT', value: ([, count]) => formatCount(count), align: 'right' },
+  ]);
+  return { json: { counts }, lines };
 }
 
 async function listAll(
@@ -196,7 +191,6 @@ export const modelGetCommand = defineCommand({
     { comment: 'By name or by id', line: 'quorate model get service web' },
     { comment: 'Into a file, to be edited and used for an update', line: 'quorate model get service web > web.yaml' },
   ],
-  jsonShape: '{ entity, position }',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;

@@ -32,6 +32,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
   const rules = await entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
   await checkEach(drafts, options, (draft) => rules.checkNew(draft));
   const model = new FutureModel(options.mayRepeat ? null : options.client);
+  await model.prefetch(drafts, options.signal);
   const referred = options.mayRepeat ? new FutureModel(options.client) : model;
   await checkEach(drafts, options, async ({ kind, id, name, spec }) => {
     if (id !== undefined && (await model.find(kind, { id })) !== null)
@@ -48,6 +49,10 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
   await checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
   if (options.mayRepeat) return;
   const model = new FutureModel(options.client);
+  await model.prefetch(
+    updates.map(({ kind, ref }) => ({ kind, id: ref, name: ref })),
+    options.signal,
+  );
   await checkEach(updates, options, async ({ kind, ref, version, patch }) => {
     const held = (await model.find(kind, { name: ref })) ?? (await model.find(kind, { id: ref }));
     if (held === null) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);
@@ -78,6 +83,8 @@ async function checkEach<Item>(
   }
 }
 
+const lookupsAtOnce = 32;
+
 type Known = Pick<Entity, 'kind' | 'id' | 'name' | 'version'>;
 
 /** The model as it will be after the documents so far. Without a client, it begins empty. */
@@ -101,6 +108,18 @@ class FutureModel {
       this.#known.set(key, found?.entity ?? null);
     }
     return this.#known.get(key) ?? null;
+  }
+
+  /** Looks up many entities at a time, because one round trip for each would take longer than the writes. */
+  async prefetch(wanted: readonly Pick<Draft, 'kind' | 'id' | 'name'>[], signal: AbortSignal): Promise<void> {
+    const waiting = wanted.values();
+    const worker = async (): Promise<void> => {
+      for (const { kind, id, name } of waiting) {
+        signal.throwIfAborted();
+        await Promise.all([this.find(kind, { name }), id === undefined ? null : this.find(kind, { id })]);
+      }
+    };
+    await Promise.all(Array.from({ length: lookupsAtOnce }, worker));
   }
 
   put(entity: Known, formerName = entity.name): void {

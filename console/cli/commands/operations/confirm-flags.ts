@@ -1,17 +1,14 @@
 /** Confirmation of irreversible workflows in scripts: the name is given twice, `--yes --i-understand NAME`. */
 import { isDangerous, type WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { setting } from '../../config/common.js';
-import { anyText, type SettingTable } from '../../config/setting.js';
+import { understoodSetting } from '../../config/common.js';
+import type { SettingTable } from '../../config/setting.js';
 import { namedInScript, refuseUnnamed } from '../../output/confirm.js';
 
 export const understoodSettings = {
-  understood: setting({
-    flag: 'i-understand',
-    placeholder: 'NAME',
-    group: 'Options',
-    describe: 'The name that you would have to type; needed with --yes if the operation cannot be undone',
-    schema: anyText.optional(),
-  }),
+  understood: understoodSetting(
+    'NAME',
+    'The name that you would have to type; needed with --yes if the operation cannot be undone',
+  ),
 } as const satisfies SettingTable;
 
 export interface Understood {

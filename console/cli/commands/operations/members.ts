@@ -3,16 +3,16 @@
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { listed } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { type ClusterView, followCluster, readCluster } from '../cluster/cluster-view.js';
-import { memberLines, roleOf, watchSetting } from '../cluster/member-table.js';
+import { memberLines, roleOf } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
 import { type Session, withSession } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
-import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
+import { operationSettings, runOperation } from './operation-flow.js';
 
 type Committed = ApiResult<'members.list'>;
 
@@ -31,8 +31,6 @@ export const membersCommand = defineCommand({
       line: 'quorate members --json | jq -r \'.members[] | select(.role == "voter").id\'',
     },
   ],
-  jsonShape:
-    '{ leader, position, members: [{ id, name, role, version, addedAt, online, ... }], blank: [id], removed: [id] }; leader and position are null where no leader answers',
   async run(context, given) {
     return withSession(context, given, async (session) => {
       const { out, signal } = context;
@@ -134,7 +132,6 @@ export const joinCommand = defineCommand({
     { comment: 'Only the checks', line: 'quorate members join ctrl4 --dry-run' },
     { comment: 'In a script', line: 'quorate members join ctrl4 --yes --json' },
   ],
-  jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'join', node: given.node, role: given.role }),
 });
 
@@ -151,7 +148,6 @@ export const removeCommand = defineCommand({
     { comment: 'Remove it, after a typed confirmation', line: 'quorate members remove ctrl2' },
     { comment: 'In a script', line: 'quorate members remove ctrl2 --yes --i-understand ctrl2' },
   ],
-  jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'remove', node: given.node }),
 });
 
@@ -183,7 +179,6 @@ export const replaceCommand = defineCommand({
     { comment: 'Replace it, after a typed confirmation', line: 'quorate members replace ctrl2 ctrl4' },
     { comment: 'In a script', line: 'quorate members replace ctrl2 ctrl4 --yes --i-understand ctrl2' },
   ],
-  jsonShape: operationJsonShape,
   run: (context, given) =>
     runOperation(context, given, { workflow: 'replace', node: given.node, with: given.with, role: 'voter' }),
 });
@@ -195,7 +190,6 @@ export const promoteCommand = defineCommand({
   args: { node: idOf('learner') },
   settings: { ...operationSettings, ...clientSettings },
   examples: [{ comment: 'Promote a learner that has caught up', line: 'quorate members promote ctrl4' }],
-  jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'promote', node: given.node }),
 });
 
@@ -207,7 +201,6 @@ export const demoteCommand = defineCommand({
   args: { node: idOf('voter') },
   settings: { ...operationSettings, ...clientSettings },
   examples: [{ comment: 'Preview the effect', line: 'quorate members demote ctrl4 --dry-run' }],
-  jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'demote', node: given.node }),
 });
 
@@ -228,6 +221,5 @@ export const transferCommand = defineCommand({
     { comment: 'To ctrl2', line: 'quorate members transfer ctrl2' },
     { comment: 'Transfer to any other voter, in a script', line: 'quorate members transfer --yes' },
   ],
-  jsonShape: operationJsonShape,
   run: (context, given) => runOperation(context, given, { workflow: 'transfer', to: given.to ?? null }),
 });

@@ -4,7 +4,7 @@ import { clientSettings, setting } from '../../config/common.js';
 import { list, onOff, text } from '../../config/setting.js';
 import { always, defineCommand } from '../command.js';
 import { understoodSettings } from './confirm-flags.js';
-import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
+import { operationSettings, runOperation } from './operation-flow.js';
 
 export const migrateCommand = defineCommand({
   path: ['migrate'],
@@ -51,7 +51,6 @@ export const migrateCommand = defineCommand({
     { comment: 'In a script', line: 'quorate migrate --yes --i-understand ctrl1' },
     { comment: 'Back to a standalone controller', line: 'quorate migrate --rollback --node ctrl1' },
   ],
-  jsonShape: operationJsonShape,
   run: (context, given) =>
     runOperation(context, given, {
       workflow: given.rollback ? 'rollback' : 'migrate',

@@ -11,7 +11,6 @@ import {
   followOperation,
   isFinished,
   operationArgument,
-  operationJsonShape,
   operationSettings,
   planLines,
   refusal,
@@ -34,7 +33,6 @@ export const operationCancelCommand = defineCommand({
       line: 'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
     },
   ],
-  jsonShape: 'the operation, when it has ended; with --detach as it is when the request is replicated',
   async run(context, given) {
     const { out, signal } = context;
     return withSession(context, given, async (session) => {
@@ -81,7 +79,6 @@ export const operationResumeCommand = defineCommand({
     { comment: 'How would it continue?', line: 'quorate operations resume op-1f3a --dry-run' },
     { comment: 'Resume it, after a typed confirmation', line: 'quorate operations resume op-1f3a' },
   ],
-  jsonShape: `${operationJsonShape}; the plan also says how: anew, forward, back, or none where it runs`,
   async run(context, given) {
     const { out, signal } = context;
     return withSession(context, given, async (session) => {

@@ -18,22 +18,18 @@ import { ofName } from '../../../presentation/of-name.js';
 import { entityTexts } from '../../../presentation/restored-entities.js';
 import { cells, wrap } from '../../../presentation/text.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
-import { requestIdSetting, setting } from '../../config/common.js';
+import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import type { Output, Style } from '../../output/output.js';
+import { listSnapshots } from '../cluster/list-snapshots.js';
 import { argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
 import { inScriptOf, refuseUnconfirmed } from './confirm-flags.js';
 
 export const operationSettings = {
-  dryRun: setting({
-    flag: 'dry-run',
-    group: 'Options',
-    describe: 'Run the checks, show what would change, and change nothing',
-    schema: onOff,
-  }),
-  yes: setting({ flag: 'yes', alias: 'y', group: 'Options', describe: 'Do not ask for confirmation', schema: onOff }),
+  dryRun: dryRunSetting('Run the checks, show what would change, and change nothing'),
+  yes: yesSetting,
   detach: setting({
     flag: 'detach',
     group: 'Options',
@@ -58,9 +54,6 @@ export const operationArgument = (completes: Extract<Asked, `${string}operation`
     describe: 'Id of the operation',
     schema: identifierSchema,
   });
-
-export const operationJsonShape =
-  'the operation: { id, parameters, state, findings, before, after, steps, verifications, error, ... }; with --dry-run the plan: { parameters, findings, before, after, steps, mayRun, confirmation }';
 
 /** Time limit for counting the changes of a restore. A million entities take about ten seconds. */
 const countingMaxMs = 300_000;
@@ -364,14 +357,14 @@ function doneSentence(operation: Described): string {
 }
 
 /** Closing advice: how to undo the operation if that is possible, and the next step. */
-async function afterwards(
-  client: Session['client'],
-  { id, parameters, steps }: OperationView,
-): Promise<readonly string[]> {
+async function afterwards(client: Session['client'], { id, parameters }: OperationView): Promise<readonly string[]> {
   switch (parameters.workflow) {
     case 'restore': {
-      const [, node] = / on (\S+)$/.exec(steps.find(({ step }) => step === 'back-up')?.detail ?? '') ?? [];
-      return node === undefined ? [] : [`To undo it: quorate restore before-restore-${id}.snapshot --node ${node}`];
+      // The leader of that moment wrote the backup, and may no longer lead.
+      const name = `before-restore-${id}.snapshot`;
+      const members = (await client.collectStatus(collectMs)).map(({ node }) => node);
+      const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
+      return backup === undefined ? [] : [`To undo it: quorate restore ${name} --node ${backup.node}`];
     }
     case 'migrate': {
       const blank = (await client.collectStatus(collectMs)).filter(({ state }) => state === 'blank');

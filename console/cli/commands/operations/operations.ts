@@ -5,12 +5,11 @@ import type { OperationView } from '../../../../messaging/schemas/operations.js'
 import { formatDuration, formatTime } from '../../../presentation/format.js';
 import { ofName } from '../../../presentation/of-name.js';
 import { shortId } from '../../../presentation/workflow-names.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { integer } from '../../config/setting.js';
 import type { Output, Style } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
-import { watch } from '../../output/watch.js';
-import { watchSetting } from '../cluster/member-table.js';
+import { printList } from '../../output/watch.js';
 import { type Command, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import {
@@ -46,19 +45,10 @@ export const operationsCommand = defineCommand({
       line: 'quorate operations --json | jq \'.operations[] | select(.state == "running")\'',
     },
   ],
-  jsonShape: '{ operations: [operation] }; with --watch one such object a line',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
-      const { out, signal } = context;
-      const show = async (): Promise<{ json: unknown; lines: readonly string[] }> =>
-        listed(out, (await client.request('operation.list', { limit: given.limit })).operations);
-      if (given.watch) {
-        await watch(out, { signal, show });
-        return;
-      }
-      const { json, lines } = await out.during('Asking the leader', show());
-      if (out.json) out.printJson(json);
-      else out.print(lines.join('\n'));
+      const list = () => client.request('operation.list', { limit: given.limit });
+      await printList(context, given, async () => listed(context.out, (await list()).operations));
     });
   },
 });
@@ -81,7 +71,6 @@ export const operationShowCommand = defineCommand({
   args: { id: operationArgument('operation') },
   settings: clientSettings,
   examples: [{ comment: 'Why did it fail?', line: 'quorate operations show op-1f3a' }],
-  jsonShape: 'the operation',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
@@ -99,7 +88,6 @@ export const operationWatchCommand = defineCommand({
   args: { id: operationArgument('running-operation') },
   settings: clientSettings,
   examples: [{ comment: 'Wait for one that was started with --detach', line: 'quorate operations watch op-1f3a' }],
-  jsonShape: 'the operation, when it has ended',
   async run(context, given) {
     return withSession(context, given, async (session) => {
       const operation = await context.out.during('Asking the leader', getOperation(session.client, given.id));

@@ -9,11 +9,12 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { uploadChunkBytesMax } from '../../../../messaging/schemas/api.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { clientSettings, defaultCluster, setting } from '../../config/common.js';
+import { stagingOf } from '../../../presentation/snapshots.js';
+import { clientSettings, defaultCluster, setting, understoodSetting } from '../../config/common.js';
 import { anyText, onOff, text } from '../../config/setting.js';
 import { always, argument, type CommandContext, defineCommand, usageError } from '../command.js';
-import { restoreFrom, restoreFromJsonShape, restoreFromSettings } from '../controller/restore-from.js';
-import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
+import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
+import { operationSettings, runOperation } from './operation-flow.js';
 
 type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;
 
@@ -53,13 +54,10 @@ export const restoreCommand = defineCommand({
       describe: 'List the entities that it restores, changes and deletes, up to 100 of each kind',
       schema: onOff,
     }),
-    understood: setting({
-      flag: 'i-understand',
-      placeholder: 'CLUSTER',
-      group: 'Options',
-      describe: 'Name of the cluster whose model is replaced, instead of typing it; needed with --yes',
-      schema: anyText.optional(),
-    }),
+    understood: understoodSetting(
+      'CLUSTER',
+      'Name of the cluster whose model is replaced, instead of typing it; needed with --yes',
+    ),
     ...clientSettings,
     ...restoreFromSettings,
   },
@@ -76,7 +74,6 @@ export const restoreCommand = defineCommand({
       line: 'quorate restore --from /backup/good.snapshot --id ctrl1 --data-dir /var/lib/quorate',
     },
   ],
-  jsonShape: `${operationJsonShape}; with --from: ${restoreFromJsonShape}`,
   async run(context, given) {
     const { file, from, node } = given;
     if (from !== undefined) {
@@ -200,15 +197,14 @@ async function untilReady(
     let [movedAt, last] = [performance.now(), ''];
     for (;;) {
       signal.throwIfAborted();
-      const { state, receivedBytes, node } = await client.request('restore.stage', { sha256, sizeBytes }, { signal });
-      if (state === 'ready') return;
-      const seen = `${node} ${state} ${receivedBytes}`;
-      if (seen !== last || state === 'verifying') [movedAt, last] = [performance.now(), seen];
+      const answer = await client.request('restore.stage', { sha256, sizeBytes }, { signal });
+      const staging = stagingOf(answer, { name, sizeBytes });
+      if (staging.type === 'ready') return;
+      if (staging.type === 'failed') throw staging.error;
+      const seen = `${answer.node} ${answer.receivedBytes}`;
+      if (seen !== last || staging.isWorking) [movedAt, last] = [performance.now(), seen];
       if (performance.now() - movedAt > timeoutMs)
-        throw new QuorateError(
-          'timeout',
-          `the leader does not get ${name}: ${state}, ${receivedBytes} of ${sizeBytes} bytes`,
-        );
+        throw new QuorateError('timeout', `the leader does not get ${name}: ${staging.progress}`);
       await sleep(askAgainMs);
     }
   };

@@ -8,7 +8,7 @@ import { type ClusterView, readCluster } from '../cluster/cluster-view.js';
 import { always, argument, defineCommand, usageError } from '../command.js';
 import { withSession } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
-import { operationJsonShape, operationSettings, runOperation } from './operation-flow.js';
+import { operationSettings, runOperation } from './operation-flow.js';
 
 export const upgradeCommand = defineCommand({
   path: ['upgrade'],
@@ -29,7 +29,6 @@ export const upgradeCommand = defineCommand({
     { comment: 'Preview the upgrade of ctrl2', line: 'quorate upgrade ctrl2 --dry-run' },
     { comment: 'All that are older than this program, the leader last', line: 'quorate upgrade' },
   ],
-  jsonShape: `${operationJsonShape}; without an ID, one such object for each member`,
   async run(context, given) {
     const { out, signal } = context;
     if (given.node !== undefined)

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { enrol } from '../../../auth/enrol.js';
 import { decodeToken } from '../../../auth/token.js';
-import { routerDirectorySetting, setting } from '../../config/common.js';
+import { routerDirectorySetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, path } from '../../config/setting.js';
 import { defineCommand, usageError } from '../command.js';
 import { readGiven } from '../given-file.js';
@@ -33,6 +33,7 @@ export const routerEnrolCommand = defineCommand({
       schema: path.optional(),
     }),
     dataDirectory: routerDirectorySetting,
+    yes: yesSetting,
   },
   examples: [
     {
@@ -40,7 +41,6 @@ export const routerEnrolCommand = defineCommand({
       line: 'quorate router enrol --token TOKEN --data-dir /var/lib/quorate-edge-7 && quorate router --config /var/lib/quorate-edge-7/quorate.yaml',
     },
   ],
-  jsonShape: '{ router, publicKey, configFile }',
   async run({ out }, given) {
     if ((given.token === undefined) === (given.tokenFrom === undefined))
       throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');

@@ -4,12 +4,11 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { byText, formatDuration, plural } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
-import { watch } from '../../output/watch.js';
-import { watchSetting } from '../cluster/member-table.js';
+import { printList } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 
@@ -40,19 +39,9 @@ export const routersCommand = defineCommand({
     { comment: 'Those that need attention, refreshed every second', line: 'quorate routers --offline --watch' },
     { comment: 'How many are in sync', line: "quorate routers --json | jq '[.routers[] | select(.inSync)] | length'" },
   ],
-  jsonShape: '{ online, inSync, known, routers: [router] }; with --watch one such object a line',
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
-      const { out, signal } = context;
-      const show = async (): Promise<{ json: unknown; lines: readonly string[] }> =>
-        shown(out, await allRouters(client), given);
-      if (given.watch) {
-        await watch(out, { signal, show });
-        return;
-      }
-      const { json, lines } = await out.during('Asking the leader', show());
-      if (out.json) out.printJson(json);
-      else out.print(lines.join('\n'));
+      await printList(context, given, async () => shown(context.out, await allRouters(client), given));
     });
   },
 });

@@ -1,0 +1,52 @@
+/** Snapshots on the controllers, and their way to the leader before a restore. Pure. */
+import { QuorateError } from '../../messaging/errors.js';
+import type { ApiResult, SnapshotView } from '../../messaging/schemas/api.js';
+import { byText, formatBytes } from './format.js';
+
+export interface ListedSnapshot extends SnapshotView {
+  /** The controller that holds the file. */
+  readonly node: string;
+}
+
+/**
+ * The snapshots of all controllers, newest first. Controllers that share a directory all list the same files; each such file is
+ * shown once, for the controller that wrote it.
+ */
+export function mergedSnapshots(
+  byNode: Iterable<readonly [string, readonly SnapshotView[]]>,
+): readonly ListedSnapshot[] {
+  const all = [...byNode].flatMap(([node, views]) => views.map((view) => ({ node, ...view })));
+  const ids = new Set(all.map(snapshotId));
+  return all
+    .filter(
+      ({ node, name, createdBy }) =>
+        createdBy === null || createdBy === node || !ids.has(snapshotId({ node: createdBy, name })),
+    )
+    .sort((one, other) => (other.createdAt ?? 0) - (one.createdAt ?? 0) || byText(snapshotId(one), snapshotId(other)));
+}
+
+export function snapshotId({ node, name }: Pick<ListedSnapshot, 'node' | 'name'>): string {
+  return `${node}/${name}`;
+}
+
+export type Staging =
+  | { readonly type: 'ready' }
+  | { readonly type: 'failed'; readonly error: QuorateError }
+  /** `isWorking`: the leader is busy with the file, although `progress` does not change. */
+  | { readonly type: 'waiting'; readonly progress: string; readonly isWorking: boolean };
+
+/** What the leader's answer to `restore.stage` means. */
+export function stagingOf(
+  { state, receivedBytes, node }: ApiResult<'restore.stage'>,
+  file: { readonly name: string; readonly sizeBytes: number },
+): Staging {
+  if (state === 'ready') return { type: 'ready' };
+  if (state === 'failed')
+    return {
+      type: 'failed',
+      error: new QuorateError('snapshot-invalid', `${node} could not read the whole file ${file.name}`),
+    };
+  if (state === 'verifying') return { type: 'waiting', progress: `${node} verifies it`, isWorking: true };
+  const progress = `${node} has ${formatBytes(receivedBytes)} of ${formatBytes(file.sizeBytes)}`;
+  return { type: 'waiting', progress, isWorking: false };
+}
