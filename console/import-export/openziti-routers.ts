@@ -5,7 +5,13 @@
  * are copied and also select future routers. Otherwise the policy names the routers that all of its identities and services may
  * use today, so that an import never grants more access than before. Pure.
  */
-import type { RouterPolicy } from './openziti.js';
+
+export type RouterPolicy = {
+  readonly semantic: 'AnyOf' | 'AllOf';
+  /** Roles that select identities or services. */
+  readonly roles: readonly string[];
+  readonly edgeRouterRoles: readonly string[];
+};
 
 export interface Selectable {
   readonly id: string;

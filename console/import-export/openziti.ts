@@ -14,7 +14,7 @@ import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js
 import { asNumber, asText, asTruth } from '../presentation/spec-values.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
-import { RouterRoles } from './openziti-routers.js';
+import { type RouterPolicy, RouterRoles } from './openziti-routers.js';
 import type { Remark, Source, Wanted } from './plan.js';
 
 const strings = z
@@ -65,13 +65,6 @@ const serviceEdgeRouterPolicySchema = z.looseObject({
   serviceRoles: strings,
   edgeRouterRoles: strings,
 });
-
-export type RouterPolicy = {
-  readonly semantic: 'AnyOf' | 'AllOf';
-  /** Roles that select identities or services. */
-  readonly roles: readonly string[];
-  readonly edgeRouterRoles: readonly string[];
-};
 
 /** Lists in the file without a counterpart here, and the reason. */
 const withoutCounterpart: Readonly<Record<string, { readonly kind: string; readonly why: string }>> = {

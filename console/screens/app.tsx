@@ -8,7 +8,7 @@ import type { ApiClient } from '../../messaging/index.js';
 import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../keys.js';
-import type { Clusters, Origin } from '../state/data/contexts.js';
+import type { Clusters, Origin } from '../state/clusters.js';
 import { firstFrameWaitMs } from '../state/limits.js';
 import { initialState } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';

@@ -7,7 +7,7 @@ import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
 import { type NatsConnection, NatsEvents } from '../../messaging/nats/connection.js';
 import type { QuorateEvent } from '../../messaging/schemas/events.js';
-import type { Clusters } from '../state/data/contexts.js';
+import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
 import { reduceAll } from '../state/reduce.js';

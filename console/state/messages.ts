@@ -9,7 +9,7 @@ import type {
   WireError,
 } from '../../messaging/index.js';
 
-import type { ClusterLook, ContextView } from './data/contexts.js';
+import type { ClusterLook, ContextView } from './clusters.js';
 
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
 export type Request =

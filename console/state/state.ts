@@ -3,28 +3,22 @@
 import type { Connection, HeardStatus } from '../../messaging/health/members.js';
 import type { Incident } from '../../messaging/history/incidents.js';
 import type {
-  ApiResult,
   Entity,
-  OperationPlan,
   OperationView,
-  ParametersView,
   PastChange,
   Position,
   QuorateEvent,
   RouterView,
   SnapshotView,
   WireError,
-  WorkflowParameters,
 } from '../../messaging/index.js';
 import { defaultKeymap, type Keymap } from '../keys.js';
-import type { EntityDocument } from '../presentation/entity-document.js';
 import type { ColorDepth, Level, ThemeName } from '../theme.js';
-import type { UndoOverlay } from './actions/undo.js';
-import type { ContextRow, Origin } from './data/contexts.js';
+import type { ContextRow, Origin } from './clusters.js';
 import type { Measured } from './data/metrics.js';
 import type { Series } from './data/series.js';
 import type { TextInput } from './input/text-input.js';
-import { type ChangeList, type ChangesOf, unreadChanges } from './lists/change-list.js';
+import type { Overlay } from './overlays.js';
 
 /** The last status of a controller, and when this console received it. Ages use only the console's clock. */
 export interface NodeRecord extends HeardStatus {
@@ -114,6 +108,36 @@ export interface ModelData {
   readonly entityError: WireError | null;
 }
 
+/** The entity whose changes are listed; null: all changes. */
+export type ChangesOf = Pick<Entity, 'kind' | 'id' | 'name'> | null;
+
+export interface ChangeList {
+  readonly of: ChangesOf;
+  readonly rows: readonly PastChange[];
+  /** Changes up to this position are not kept. */
+  readonly forgotten: Position | null;
+  /** There are older changes than the last one in the list. */
+  readonly more: boolean;
+  /** Position of the model that the list shows. */
+  readonly position: Position | null;
+  readonly readAt: number | null;
+  readonly reading: boolean;
+  readonly notBefore: number;
+  readonly error: WireError | null;
+}
+
+export const unreadChanges: ChangeList = {
+  of: null,
+  rows: [],
+  forgotten: null,
+  more: false,
+  position: null,
+  readAt: null,
+  reading: false,
+  notBefore: 0,
+  error: null,
+};
+
 export interface SnapshotData {
   readonly byNode: ReadonlyMap<string, { readonly views: readonly SnapshotView[]; readonly error: WireError | null }>;
   /** When all controllers had answered; null: not yet. */
@@ -176,112 +200,6 @@ export type Place =
   | { readonly screen: 'history' }
   | { readonly screen: 'moment'; readonly row: HistoryRow };
 export type ScreenName = Place['screen'];
-
-/** Name of a snapshot, and the controller that holds it. */
-export interface SnapshotPlace {
-  readonly node: string;
-  readonly name: string;
-}
-
-/** Purpose of a workflow dialog: starting, resuming or cancelling an operation. */
-export type WorkflowAim =
-  /** `file`: the snapshot on a controller that a restore uses. */
-  | { readonly type: 'start'; readonly parameters: WorkflowParameters; readonly file?: SnapshotPlace }
-  | { readonly type: 'resume'; readonly operation: string }
-  | { readonly type: 'cancel'; readonly operation: string };
-
-/** How a failed operation would continue. */
-export type ResumeHow = ApiResult<'operation.plan-resume'>['how'];
-
-export type WorkflowPhase =
-  | { readonly step: 'planning'; readonly since: number }
-  | { readonly step: 'planned'; readonly plan: OperationPlan; readonly at: number; readonly how: ResumeHow | null }
-  /** Cancelling: the dialog waits for the confirmation. */
-  | { readonly step: 'asking' }
-  | {
-      readonly step: 'starting';
-      readonly plan: OperationPlan | null;
-      readonly since: number;
-      readonly requestId: string;
-    }
-  /** `requestId` is set if the operation may have been started. A repeated request with this id starts it only once. */
-  | {
-      readonly step: 'refused';
-      readonly during: 'plan' | 'start';
-      readonly error: WireError;
-      readonly retry: { readonly plan: OperationPlan | null; readonly requestId: string } | null;
-    }
-  | {
-      readonly step: 'watching';
-      readonly operation: string;
-      readonly askedAt: number;
-      readonly error: WireError | null;
-    };
-
-export type Overlay =
-  | ChangeOverlay
-  | UndoOverlay
-  | PreparingOverlay
-  | { readonly kind: 'help'; readonly top: number }
-  | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }
-  | { readonly kind: 'menu'; readonly title: string; readonly commands: readonly string[]; readonly index: number }
-  | {
-      readonly kind: 'workflow';
-      /** Distinguishes answers for this dialog from those for a closed one. */
-      readonly number: number;
-      readonly aim: WorkflowAim;
-      readonly parameters: ParametersView;
-      readonly input: TextInput;
-      readonly top: number;
-      /** Whether the entities that a restore would change are listed. */
-      readonly lists?: boolean;
-      readonly phase: WorkflowPhase;
-    };
-/** A snapshot that is sent to the leader before the checks of a restore. */
-export interface PreparingOverlay {
-  readonly kind: 'preparing';
-  readonly number: number;
-  readonly node: string;
-  readonly name: string;
-  readonly since: number;
-  /** Null while the controller that holds the file is reading it. */
-  readonly file: { readonly sha256: string; readonly sizeBytes: number } | null;
-  readonly progress: string;
-  readonly asking: boolean;
-  readonly notBefore: number;
-  readonly error: WireError | null;
-}
-
-/** The change of one entity, from the editor to the leader's answer. */
-export interface ChangeOverlay {
-  readonly kind: 'change';
-  /** Distinguishes answers for this dialog from those for a closed one. */
-  readonly number: number;
-  readonly aim: 'create' | 'update' | 'delete';
-  readonly entityKind: string;
-  /** The entity before the change; null for a new one. */
-  readonly base: Entity | null;
-  /** The operator's last text, kept after every refusal. */
-  readonly text: string;
-  readonly document: EntityDocument | null;
-  readonly input: TextInput;
-  readonly top: number;
-  readonly phase: ChangePhase;
-}
-
-export type ChangePhase =
-  /** The editor controls the terminal. */
-  | { readonly step: 'editing' }
-  | { readonly step: 'invalid'; readonly error: WireError }
-  /** The dialog shows the differences and waits for the confirmation. */
-  | { readonly step: 'shown' }
-  /** Somebody else changed the entity, so it is read again. */
-  | { readonly step: 'reading' }
-  | { readonly step: 'writing'; readonly since: number; readonly requestId: string }
-  /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
-  | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
-
-export type WorkflowOverlay = Extract<Overlay, { kind: 'workflow' }>;
 
 export interface View {
   /** The path of open screens; the last one is shown. */

@@ -1,6 +1,6 @@
 /** Detects whether others could read or send messages on the connection to NATS. */
 import { BlockList, isIPv4, isIPv6 } from 'node:net';
-import type { ConnectionOptions } from './connection.js';
+import type { ConnectionOptions } from './options.js';
 
 /** A missing protection of a connection. */
 export type Lack = (typeof lacks)[number];

@@ -1,6 +1,6 @@
 /** `quorate console`: the interactive console. */
 import { softwareVersion } from '../../../messaging/version.js';
-import type { Clusters, Origin } from '../../state/data/contexts.js';
+import type { Clusters, Origin } from '../../state/clusters.js';
 import { clientSettings, setting } from '../config/common.js';
 import { choice, onOff, path, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';

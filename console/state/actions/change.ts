@@ -14,7 +14,8 @@ import { flash, flashed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, pollTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Request, Step } from '../messages.js';
-import { type ChangeOverlay, placeOf, type State, withView } from '../state.js';
+import type { ChangeOverlay } from '../overlays.js';
+import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
 
 export function changeOf(state: State): ChangeOverlay | null {

@@ -1,8 +1,3 @@
-/**
- * The dialog that undoes a change. It shows the leader's preview with any conflicts, and begins once the operator has typed
- * the name of the cluster.
- */
-import type { WireError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange, UndoPlan } from '../../../messaging/schemas/changes.js';
 import type { Action } from '../../keys.js';
@@ -10,40 +5,15 @@ import { countsText } from '../../presentation/past-changes.js';
 import { clusterText } from '../data/contexts.js';
 import { edited, scrolled, stride } from '../input/moves.js';
 import { flash, flashed } from '../input/navigation.js';
-import { emptyInput, type TextInput } from '../input/text-input.js';
+import { emptyInput } from '../input/text-input.js';
 import { bodyRows } from '../layout.js';
 import { undoTimeoutMs } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Answer, Step } from '../messages.js';
+import type { UndoOverlay, UndoPhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { isUncertain } from './change.js';
 import { barredBy } from './offers.js';
-
-export interface UndoOverlay {
-  readonly kind: 'undo';
-  /** Distinguishes answers for this dialog from those for a closed one. */
-  readonly number: number;
-  /** Position of the change, as people write it. */
-  readonly change: string;
-  /** Only this entity, not what else the same command changed. */
-  readonly only: boolean;
-  /** Later changes up to this index may be overwritten; 0: none. */
-  readonly overwrite: number;
-  readonly input: TextInput;
-  readonly top: number;
-  readonly phase: UndoPhase;
-}
-
-type UndoPhase =
-  | { readonly step: 'planning'; readonly since: number }
-  | { readonly step: 'planned'; readonly plan: UndoPlan }
-  | { readonly step: 'undoing'; readonly plan: UndoPlan; readonly since: number; readonly requestId: string }
-  /** `retry` is set if the change may have been undone. A repeated request with this id undoes it only once. */
-  | {
-      readonly step: 'refused';
-      readonly error: WireError;
-      readonly retry: { readonly plan: UndoPlan; readonly requestId: string } | null;
-    };
 
 export function mayTypeUndo({ phase }: UndoOverlay): boolean {
   return phase.step === 'planned' && phase.plan.mayRun && phase.plan.steps.length > 0;

@@ -8,14 +8,8 @@ import { flash } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, operationSilentMs, pollTimeoutMs } from '../limits.js';
 import type { Answer, Request, Step } from '../messages.js';
-import {
-  type SnapshotPlace,
-  type State,
-  type WorkflowAim,
-  type WorkflowOverlay,
-  type WorkflowPhase,
-  withView,
-} from '../state.js';
+import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
+import { type State, withView } from '../state.js';
 import { isUncertain } from './change.js';
 
 export function withDialog(state: State, dialog: WorkflowOverlay, change: Partial<WorkflowOverlay>): State {

@@ -1,47 +1,11 @@
 /** The list of other clusters, one per context, with their health; and switching to one of them. */
 import type { ContextMark } from '../../cli/config/contexts.js';
-import { glyphs, type Level, type Tone } from '../../theme.js';
+import { glyphs, type Tone } from '../../theme.js';
+import type { ContextRow, ContextView } from '../clusters.js';
 import { flash, flashed } from '../input/navigation.js';
 import { type Column, none } from '../lists/columns.js';
 import type { Answered, Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
-
-export interface ContextView {
-  readonly name: string;
-  readonly cluster: string;
-  readonly servers: readonly string[];
-  readonly mark: ContextMark;
-}
-
-/** Result of a short connection to a cluster. */
-export interface ClusterLook {
-  readonly level: Level;
-  readonly sentence: string;
-  readonly leader: string | null;
-  /** Whether the NATS servers accepted the connection. */
-  readonly isReached: boolean;
-}
-
-/** Access to the other clusters. */
-export interface Clusters {
-  /** All contexts, by name. */
-  readonly list: () => readonly ContextView[];
-  /** Connects, asks each controller once, and closes. Never rejects. */
-  readonly look: (name: string) => Promise<ClusterLook>;
-}
-
-export interface ContextRow extends ContextView {
-  /** Null until the cluster has been checked. */
-  readonly look: ClusterLook | null;
-}
-
-/** Source of the shown cluster's name, and the cluster's label and colour. */
-export interface Origin {
-  /** E.g. `context prod`, `./quorate.yaml`. */
-  readonly from: string;
-  readonly context: string | null;
-  readonly mark: ContextMark;
-}
 
 /** `cluster prod (context prod)`, for questions and answers about a change. */
 export function clusterText({ cluster, origin: { from } }: State): string {

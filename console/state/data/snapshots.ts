@@ -6,14 +6,8 @@ import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
 import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Request, Step } from '../messages.js';
-import {
-  type PreparingOverlay,
-  placeOf,
-  type SnapshotData,
-  type SnapshotPlace,
-  type State,
-  withView,
-} from '../state.js';
+import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
+import { placeOf, type SnapshotData, type State, withView } from '../state.js';
 
 export interface SnapshotRow extends ListedSnapshot {
   readonly id: string;

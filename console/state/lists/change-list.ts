@@ -1,44 +1,11 @@
-/** The list of past changes: of the whole model, or of one entity. It is read again when the model has changed. */
-import type { WireError } from '../../../messaging/errors.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatAge, formatTime } from '../../presentation/format.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { changesPollMs, changesShownMax, pollTimeoutMs, retryMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
-import type { State } from '../state.js';
+import { type ChangesOf, type State, unreadChanges } from '../state.js';
 import { type Column, newestChange, none } from './columns.js';
-
-/** The entity whose changes are listed; null: all changes. */
-export type ChangesOf = Pick<Entity, 'kind' | 'id' | 'name'> | null;
-
-export interface ChangeList {
-  readonly of: ChangesOf;
-  readonly rows: readonly PastChange[];
-  /** Changes up to this position are not kept. */
-  readonly forgotten: Position | null;
-  /** There are older changes than the last one in the list. */
-  readonly more: boolean;
-  /** Position of the model that the list shows. */
-  readonly position: Position | null;
-  readonly readAt: number | null;
-  readonly reading: boolean;
-  readonly notBefore: number;
-  readonly error: WireError | null;
-}
-
-export const unreadChanges: ChangeList = {
-  of: null,
-  rows: [],
-  forgotten: null,
-  more: false,
-  position: null,
-  readAt: null,
-  reading: false,
-  notBefore: 0,
-  error: null,
-};
 
 const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === other?.kind && one?.id === other?.id;
 

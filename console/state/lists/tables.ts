@@ -8,7 +8,8 @@ import type { Entity, OperationView, PastChange, RouterView } from '../../../mes
 import { formatPosition } from '../../../messaging/position.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
-import { type ContextRow, contextColumns } from '../data/contexts.js';
+import type { ContextRow } from '../clusters.js';
+import { contextColumns } from '../data/contexts.js';
 import { historyRows } from '../data/history.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { EventRow, HistoryRow, ListName, State } from '../state.js';

@@ -1,6 +1,6 @@
 /** The clusters that the console can switch to: it lists the contexts, checks the health of each, and connects to one. */
 import { toQuorateError } from '../../../../messaging/errors.js';
-import type { Clusters, Origin } from '../../../state/data/contexts.js';
+import type { Clusters, Origin } from '../../../state/clusters.js';
 import { clientSettings } from '../../config/common.js';
 import { contextsPath, readContexts, withContext } from '../../config/contexts.js';
 import { resolveSettings } from '../../config/resolve.js';

@@ -5,7 +5,7 @@ import { glyphs } from '../../../theme.js';
 import type { Output } from '../../output/output.js';
 import { followCluster } from '../cluster/cluster-view.js';
 import { eventLine } from '../cluster/events.js';
-import type { RunningDemo } from './run.js';
+import type { RunningDemo } from './running-demo.js';
 
 export interface HeadlessOptions extends RunningDemo {
   readonly out: Output;

@@ -1,9 +1,7 @@
 /** Runs one demo from start to end. Whatever fails, all its processes are stopped, unless the demo is to be kept. */
 
 import { userInfo } from 'node:os';
-import type { ApiClient } from '../../../../messaging/api-client.js';
 import { toIdentifier } from '../../../../messaging/identifiers.js';
-import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
@@ -11,9 +9,9 @@ import { showConsole, type themes } from '../console.js';
 import { aborted } from '../signals.js';
 import { showHeadless } from './headless.js';
 import { StatusListener } from './listener.js';
-import type { NatsServer } from './nats.js';
-import { type Child, stopPids } from './processes.js';
+import { stopPids } from './processes.js';
 import type { DemoDirectory } from './record.js';
+import type { RunningDemo } from './running-demo.js';
 import { type DemoPlan, demoCluster, fill, isAlone, startControllers, startServer } from './start.js';
 
 export interface DemoOptions {
@@ -81,16 +79,6 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
       () => undefined,
     );
   }
-}
-
-export interface RunningDemo {
-  readonly nats: NatsServer;
-  readonly connection: NatsConnection;
-  readonly client: ApiClient;
-  readonly listener: StatusListener;
-  readonly controllers: ReadonlyMap<string, Child>;
-  /** Routers are added as they start. */
-  readonly routers: Map<string, Child>;
 }
 
 /** Starts the demo up to the first leader. The rest continues while the console is already open. */

@@ -1,0 +1,15 @@
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import type { NatsConnection } from '../../../../messaging/nats/connection.js';
+import type { StatusListener } from './listener.js';
+import type { NatsServer } from './nats.js';
+import type { Child } from './processes.js';
+
+export interface RunningDemo {
+  readonly nats: NatsServer;
+  readonly connection: NatsConnection;
+  readonly client: ApiClient;
+  readonly listener: StatusListener;
+  readonly controllers: ReadonlyMap<string, Child>;
+  /** Routers are added as they start. */
+  readonly routers: Map<string, Child>;
+}
