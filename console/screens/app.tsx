@@ -78,7 +78,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     edit: async (fileName, text) => {
       const { editText } = await import('../cli/commands/model/edit.js');
       let edited = text;
-      await lend(async () => {
+      await suspend(async () => {
         edited = await editText(text, fileName, process.env);
       });
       return edited;
@@ -93,7 +93,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   let next: string | null = null;
   let kept = Promise.resolve();
   let quit = (): void => {};
-  let lend = (work: () => Promise<void>): Promise<void> => work();
+  let suspend = (work: () => Promise<void>): Promise<void> => work();
   try {
     // Request the statuses before loading the screens, because each takes a tenth of a second.
     const { drawScreens } = await import('./draw.js');
@@ -101,7 +101,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     await firstHeard(shell, firstFrameWaitMs);
     const drawing = drawScreens(shell, { mouse: options.mouse ?? true });
     quit = drawing.quit;
-    lend = drawing.lend;
+    suspend = drawing.suspend;
     await drawing.ended;
   } finally {
     shell.stop();

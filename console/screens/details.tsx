@@ -122,7 +122,7 @@ export function entityLines(state: State, entity: Entity): readonly Spans[] {
 
 export function EntityScreen({ state, kind, id }: ScreenProps & { readonly kind: string; readonly id: string }) {
   const width = state.size.columns;
-  const { entity, entityError } = state.model;
+  const { found: entity, error: entityError, readAt } = state.entity;
   const problem = errorLines(entityError, width);
   if (entity === null || entity.entity.id !== id || entity.entity.kind !== kind) {
     return (
@@ -131,7 +131,7 @@ export function EntityScreen({ state, kind, id }: ScreenProps & { readonly kind:
   }
   const info: Spans = [
     { text: `at ${formatPosition(entity.position)}`, tone: 'dim' },
-    ...ageSpans(state, entity.readAt, entityError?.message ?? null),
+    ...ageSpans(state, readAt ?? state.now, entityError?.message ?? null),
   ];
   const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });
   return <TextScreen state={state} lines={[title, ...problem, ...textLines(entityYaml(entity.entity), width)]} />;

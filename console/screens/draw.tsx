@@ -12,15 +12,15 @@ const framesPerSecondMax = 1_000;
 export interface Drawing {
   readonly quit: () => void;
   /** Leaves the terminal to another program while `work` runs, then draws everything again. */
-  readonly lend: (work: () => Promise<void>) => Promise<void>;
+  readonly suspend: (work: () => Promise<void>) => Promise<void>;
   /** Resolves when the screens are closed and the terminal has been restored. */
   readonly ended: Promise<void>;
 }
 
 export function drawScreens(shell: Shell, { mouse }: { readonly mouse: boolean }): Drawing {
-  let lend: Drawing['lend'] = (work) => work();
-  const onReady: AppProps['onReady'] = (suspend) => {
-    lend = suspend;
+  let suspend: Drawing['suspend'] = (work) => work();
+  const onReady: AppProps['onReady'] = (given) => {
+    suspend = given;
   };
   const app = <App shell={shell} onReady={onReady} mouse={mouse} />;
   // Keys typed before now were echoed: erase them. From now on they wait for the screens, which read them.
@@ -48,7 +48,7 @@ export function drawScreens(shell: Shell, { mouse }: { readonly mouse: boolean }
   process.on('SIGWINCH', redraw);
   return {
     quit: () => instance.unmount(),
-    lend: (work) => lend(work),
+    suspend: (work) => suspend(work),
     ended: instance.waitUntilExit().then(() => {
       process.stdout.off('resize', resize);
       process.off('SIGWINCH', redraw);
@@ -59,7 +59,7 @@ export function drawScreens(shell: Shell, { mouse }: { readonly mouse: boolean }
 interface AppProps {
   readonly mouse: boolean;
   readonly shell: Shell;
-  readonly onReady: (suspend: Drawing['lend']) => void;
+  readonly onReady: (suspend: Drawing['suspend']) => void;
 }
 
 /**
@@ -77,7 +77,7 @@ function reportMouse(reports: boolean): void {
 }
 
 /** Prepares the terminal for an editor. Node must stop reading from it, or it would take keys away from the editor. */
-async function withoutUs(mouse: boolean, work: () => Promise<void>): Promise<void> {
+async function withTerminalReleased(mouse: boolean, work: () => Promise<void>): Promise<void> {
   wrapRows(true);
   if (mouse) reportMouse(false);
   // Ink has just removed its listener. Pausing stops the reading only after Node has noticed that.
@@ -101,7 +101,7 @@ function App({ shell, onReady, mouse }: AppProps) {
     };
   }, [mouse]);
   useEffect(() => {
-    onReady((work) => suspendTerminal(() => withoutUs(mouse, work)));
+    onReady((work) => suspendTerminal(() => withTerminalReleased(mouse, work)));
   }, [onReady, suspendTerminal, mouse]);
   const state = useSyncExternalStore(shell.subscribe, shell.state);
   const { columns, rows } = useWindowSize();

@@ -9,24 +9,24 @@ import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
-import { readEntity, readModel, takeEntity, takeModelPage } from './data/model-data.js';
-import { pollPreparing, pollSnapshots, takeSnapshots, takeStaged, takeTaken, takeVerified } from './data/snapshots.js';
+import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
+import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
+import { pollRouters, takeRouters } from './data/routers.js';
 import {
-  countSeconds,
-  readRouters,
-  takeEvents,
-  takeOperation,
-  takeOperations,
-  takeRouters,
-  takeStatus,
-} from './data/store.js';
+  onRestoreFileRead,
+  pollPreparing,
+  pollSnapshots,
+  takeSnapshots,
+  takeStaged,
+  takeVerified,
+} from './data/snapshots.js';
+import { countSeconds, takeEvents, takeStatus } from './data/store.js';
 import { paste, pressKey } from './input/keys.js';
 import { pressMouse } from './input/mouse.js';
 import { flash, flashed } from './input/navigation.js';
-import { pollTimeoutMs } from './limits.js';
-import { areChangesOld, readChanges, takeChanges } from './lists/change-list.js';
+import { pollChanges, takeChanges } from './lists/change-list.js';
 import type { Answer, Effect, Message, Step } from './messages.js';
-import { placeOf, type State, withView } from './state.js';
+import { type State, withView } from './state.js';
 
 export function reduce(state: State, message: Message): Step<State> {
   switch (message.type) {
@@ -106,7 +106,7 @@ function answer(state: State, message: Answer): Step<State> {
     case 'snapshot.verify':
       return [takeVerified(state, message), []];
     case 'restore.take':
-      return takeTaken(state, message);
+      return onRestoreFileRead(state, message);
     case 'restore.stage':
       return takeStaged(state, message);
     case 'snapshot.create':
@@ -144,6 +144,7 @@ const polls: readonly ((state: State) => Step<State>)[] = [
   pollOperations,
   pollOperation,
   pollModel,
+  pollChanges,
   pollSnapshots,
   pollPreparing,
   pollContexts,
@@ -159,35 +160,4 @@ function poll(state: State): Step<State> {
     effects.push(...wanted);
   }
   return [current, effects];
-}
-
-/** Requests are useless before any controller has been heard. */
-function mayAsk(state: State): boolean {
-  return state.connection.up && state.nodes.size > 0;
-}
-
-function pollRouters(state: State): Step<State> {
-  const { reading, notBefore } = state.routers;
-  return !mayAsk(state) || reading !== null || state.now < notBefore ? [state, []] : readRouters(state);
-}
-
-function pollOperations(state: State): Step<State> {
-  const { reading, notBefore } = state.operations;
-  if (!mayAsk(state) || reading || state.now < notBefore) return [state, []];
-  return [
-    { ...state, operations: { ...state.operations, reading: true } },
-    [{ type: 'request', timeoutMs: pollTimeoutMs, request: { verb: 'operation.list', params: { limit: 100 } } }],
-  ];
-}
-
-/** Reads the model only while its screen is open. */
-function pollModel(state: State): Step<State> {
-  if (!mayAsk(state)) return [state, []];
-  const place = placeOf(state);
-  if (place.screen === 'model' && state.model.reading === null && state.now >= state.model.notBefore)
-    return readModel(state);
-  if (place.screen === 'entity' && !state.model.entityReading && state.now >= state.model.entityNotBefore)
-    return readEntity(state, place.kind, place.id);
-  if (place.screen === 'changes' && areChangesOld(state)) return readChanges(state, place.of);
-  return [state, []];
 }

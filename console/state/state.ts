@@ -19,6 +19,7 @@ import type { Measured } from './data/metrics.js';
 import type { Series } from './data/series.js';
 import type { TextInput } from './input/text-input.js';
 import type { Overlay } from './overlays.js';
+import { type Poll, unread } from './poll.js';
 
 /** The last status of a controller, and when this console received it. Ages use only the console's clock. */
 export interface NodeRecord extends HeardStatus {
@@ -26,14 +27,10 @@ export interface NodeRecord extends HeardStatus {
   readonly measured: Measured;
 }
 
-export interface RouterData {
+export interface RouterData extends Poll {
   readonly views: readonly RouterView[];
-  /** When the shown list was complete; null: not yet. */
-  readonly readAt: number | null;
   /** Pages of the current reading. */
-  readonly reading: readonly RouterView[] | null;
-  readonly notBefore: number;
-  readonly error: WireError | null;
+  readonly pages: readonly RouterView[];
 }
 
 export interface EventRow {
@@ -66,52 +63,42 @@ export interface IncidentRow extends Omit<EventRow, 'event'> {
 }
 export type HistoryRow = EventRow | IncidentRow;
 
-export interface HistoryData {
+export interface HistoryData extends Poll {
   /** Events that incidents are made of, newest first, in limited number. */
   readonly rare: readonly EventRow[];
   /** Changes of the model, and routers that come and go. */
   readonly frequent: readonly EventRow[];
   /** Time of the oldest event that the controllers keep. */
   readonly keptSince: number | null;
-  readonly readAt: number | null;
-  /** Number of answers still to come. */
-  readonly waiting: number;
-  readonly notBefore: number;
-  readonly error: WireError | null;
 }
 
-export interface OperationData {
+export interface OperationData extends Poll {
   readonly byId: ReadonlyMap<string, { readonly operation: OperationView; readonly heardAt: number }>;
-  readonly readAt: number | null;
-  readonly reading: boolean;
-  readonly notBefore: number;
-  readonly error: WireError | null;
 }
 
-export interface ModelData {
+export interface ModelData extends Poll {
   readonly kind: string;
   /** The part of the filter that the controllers apply. */
   readonly filter: string;
   readonly entities: readonly Entity[];
   readonly position: Position | null;
-  readonly readAt: number | null;
   /** Pages of the current reading; its number distinguishes late answers. */
   readonly reading: { readonly number: number; readonly pages: readonly Entity[] } | null;
   /** The controllers hold more entities than the console loads. */
   readonly more: boolean;
-  readonly notBefore: number;
-  readonly error: WireError | null;
-  /** The entity shown in detail. */
-  readonly entity: { readonly entity: Entity; readonly position: Position; readonly readAt: number } | null;
-  readonly entityReading: boolean;
-  readonly entityNotBefore: number;
-  readonly entityError: WireError | null;
 }
+
+/** The entity that is shown in detail. */
+export interface EntityData extends Poll {
+  readonly found: { readonly entity: Entity; readonly position: Position } | null;
+}
+
+export const unreadEntity: EntityData = { ...unread, found: null };
 
 /** The entity whose changes are listed; null: all changes. */
 export type ChangesOf = Pick<Entity, 'kind' | 'id' | 'name'> | null;
 
-export interface ChangeList {
+export interface ChangeList extends Poll {
   readonly of: ChangesOf;
   readonly rows: readonly PastChange[];
   /** Changes up to this position are not kept. */
@@ -120,31 +107,20 @@ export interface ChangeList {
   readonly more: boolean;
   /** Position of the model that the list shows. */
   readonly position: Position | null;
-  readonly readAt: number | null;
-  readonly reading: boolean;
-  readonly notBefore: number;
-  readonly error: WireError | null;
 }
 
 export const unreadChanges: ChangeList = {
+  ...unread,
   of: null,
   rows: [],
   forgotten: null,
   more: false,
   position: null,
-  readAt: null,
-  reading: false,
-  notBefore: 0,
-  error: null,
 };
 
-export interface SnapshotData {
+/** Each controller has its own error. */
+export interface SnapshotData extends Poll {
   readonly byNode: ReadonlyMap<string, { readonly views: readonly SnapshotView[]; readonly error: WireError | null }>;
-  /** When all controllers had answered; null: not yet. */
-  readonly readAt: number | null;
-  /** Number of answers still to come. */
-  readonly waiting: number;
-  readonly notBefore: number;
 }
 
 export const listNames = [
@@ -252,6 +228,7 @@ export interface State {
   readonly history: HistoryData;
   readonly operations: OperationData;
   readonly model: ModelData;
+  readonly entity: EntityData;
   readonly changes: ChangeList;
   readonly snapshots: SnapshotData;
   readonly contexts: { readonly rows: readonly ContextRow[]; readonly notBefore: number };
@@ -293,7 +270,7 @@ export function initialState({
     count: 0,
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
-    routers: { views: [], readAt: null, reading: null, notBefore: 0, error: null },
+    routers: { ...unread, views: [], pages: [] },
     events: {
       rows: [],
       heard: 0,
@@ -302,28 +279,12 @@ export function initialState({
       perSecond: [],
       counting: { second: Math.floor(given.now / 1_000), count: 0 },
     },
-    history: {
-      ...{ rare: [], frequent: [], keptSince: null },
-      ...{ readAt: null, waiting: 0, notBefore: 0, error: null },
-    },
-    operations: { byId: new Map(), readAt: null, reading: false, notBefore: 0, error: null },
-    model: {
-      kind: 'router',
-      filter: '',
-      entities: [],
-      position: null,
-      readAt: null,
-      reading: null,
-      more: false,
-      notBefore: 0,
-      error: null,
-      entity: null,
-      entityReading: false,
-      entityNotBefore: 0,
-      entityError: null,
-    },
+    history: { ...unread, rare: [], frequent: [], keptSince: null },
+    operations: { ...unread, byId: new Map() },
+    model: { ...unread, kind: 'router', filter: '', entities: [], position: null, reading: null, more: false },
+    entity: unreadEntity,
     changes: unreadChanges,
-    snapshots: { byNode: new Map(), readAt: null, waiting: 0, notBefore: 0 },
+    snapshots: { ...unread, byNode: new Map() },
     contexts: { rows: [], notBefore: 0 },
     view: {
       places: [{ screen: 'overview' }],
@@ -353,6 +314,11 @@ export function initialState({
       history,
     },
   };
+}
+
+/** Requests are useless before any controller has been heard. */
+export function mayAsk({ connection, nodes }: State): boolean {
+  return connection.up && nodes.size > 0;
 }
 
 export function placeOf(state: State): Place {

@@ -318,7 +318,7 @@ function actionsOf(state: State, id: string): Step<State> {
 function entityHere(state: State): Entity | null {
   const place = placeOf(state);
   if (place.screen === 'model') return selectedRow(state, 'model');
-  const shown = state.model.entity?.entity;
+  const shown = state.entity.found?.entity;
   return place.screen === 'entity' && shown?.id === place.id && shown.kind === place.kind ? shown : null;
 }
 

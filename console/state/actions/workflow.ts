@@ -3,7 +3,7 @@
  * confirmation can be typed only if no check failed. The leader decides whether an operation may run.
  */
 import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../messaging/index.js';
-import { takeOperation } from '../data/store.js';
+import { takeOperation } from '../data/operations.js';
 import { flash } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, operationSilentMs, pollTimeoutMs } from '../limits.js';

@@ -6,10 +6,11 @@ import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../messag
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../messaging/history/read.js';
 import { formatAge } from '../../presentation/format.js';
-import { historyPollMs, historyRetryMs, historyRowsMax, pollTimeoutMs } from '../limits.js';
+import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
-import type { Answer, Effect, Step } from '../messages.js';
-import type { EventRow, HistoryData, HistoryRow, IncidentRow, State } from '../state.js';
+import type { Answer, Step } from '../messages.js';
+import { answered, failed, isDue, pollRequest } from '../poll.js';
+import { type EventRow, type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
 
 /**
  * Changes of the model and routers that come and go may be many. They are read and bounded apart, so that they do not displace
@@ -25,37 +26,25 @@ const groupOf = (row: EventRow): Group =>
   incidentKinds.some((kind) => kind === historyKindOf(row.event)) ? 'rare' : 'frequent';
 
 export function pollHistory(state: State): Step<State> {
-  const { waiting, notBefore, readAt } = state.history;
-  const { connection, nodes, now } = state;
-  const missed = readAt !== null && readAt < connection.since;
-  if (!connection.up || nodes.size === 0 || waiting > 0 || (now < notBefore && !missed)) return [state, []];
-  const effects = Object.values(groups).map((kinds): Effect => {
-    const params = { kinds: [...kinds], limit: historyRowsMax / 2 };
-    return { type: 'request', timeoutMs: pollTimeoutMs, request: { verb: 'history.list', params } };
-  });
-  return [{ ...state, history: { ...state.history, waiting: effects.length } }, effects];
+  const { history, connection, now } = state;
+  const missed = history.pending === 0 && history.readAt !== null && history.readAt < connection.since;
+  if (!mayAsk(state) || !(missed || isDue(history, now))) return [state, []];
+  const effects = Object.values(groups).map((kinds) =>
+    pollRequest({ verb: 'history.list', params: { kinds: [...kinds], limit: historyRowsMax / 2 } }),
+  );
+  return [{ ...state, history: { ...history, pending: effects.length } }, effects];
 }
 
 export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
-  const waiting = Math.max(0, state.history.waiting - 1);
   if (!outcome.ok) {
     const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
     // A missing permission will not change soon, so wait longer.
-    const notBefore = state.now + (error.code === 'nats-refused' ? historyPollMs : historyRetryMs);
-    return { ...state, history: { ...state.history, waiting, error, notBefore } };
+    const pauseMs = error.code === 'nats-refused' ? historyPollMs : historyRetryMs;
+    return { ...state, history: failed(state.history, state.now, error, pauseMs) };
   }
   const { events, keptSince } = outcome.value;
-  const history = {
-    ...state.history,
-    ...{ waiting, keptSince, error: null, readAt: state.now, notBefore: state.now + historyPollMs },
-  };
-  return {
-    ...state,
-    history: withRows(
-      history,
-      events.map((event) => eventRowOf(event, state.now)),
-    ),
-  };
+  const rows = events.map((event) => eventRowOf(event, state.now));
+  return { ...state, history: withRows(answered({ ...state.history, keptSince }, state.now, historyPollMs), rows) };
 }
 
 /** Adds events in any order; those that are there already are left out. */

@@ -5,9 +5,10 @@
 import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../messaging/schemas/model.js';
 import { byText, formatCount } from '../../presentation/format.js';
-import { entitiesMax, entitiesPageLimit, modelPollMs, pollTimeoutMs, retryMs } from '../limits.js';
+import { entitiesMax, entitiesPageLimit, modelPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
-import type { ModelData, State } from '../state.js';
+import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
+import { type ModelData, mayAsk, placeOf, type State } from '../state.js';
 
 const wellKnownKinds = ['router', 'service', 'identity', 'policy'];
 
@@ -32,25 +33,22 @@ function withModel(state: State, change: Partial<ModelData>): State {
   return { ...state, model: { ...state.model, ...change } };
 }
 
+/** Reads the list, or the entity, only while its screen is open. */
+export function pollModel(state: State): Step<State> {
+  if (!mayAsk(state)) return [state, []];
+  const place = placeOf(state);
+  if (place.screen === 'model' && isDue(state.model, state.now)) return readModel(state);
+  if (place.screen === 'entity' && isDue(state.entity, state.now)) return readEntity(state, place.kind, place.id);
+  return [state, []];
+}
+
 /** Starts reading the list of the chosen kind. Answers to an earlier reading are ignored. */
 export function readModel(state: State): Step<State> {
   const number = state.count + 1;
   const { kind, filter } = state.model;
-  const reading = withModel({ ...state, count: number }, { reading: { number, pages: [] } });
-  return [
-    reading,
-    [
-      {
-        type: 'request',
-        timeoutMs: pollTimeoutMs,
-        request: {
-          verb: 'model.list',
-          number,
-          params: { kind, limit: entitiesPageLimit, ...(filter === '' ? {} : { filter }) },
-        },
-      },
-    ],
-  ];
+  const reading = withModel({ ...state, count: number }, { pending: 1, reading: { number, pages: [] } });
+  const params = { kind, limit: entitiesPageLimit, ...(filter === '' ? {} : { filter }) };
+  return [reading, [pollRequest({ verb: 'model.list', number, params })]];
 }
 
 /** Text of a kind's tab above the list of entities. */
@@ -59,18 +57,7 @@ export function kindTabText({ kind, count }: { readonly kind: string; readonly c
 }
 
 export function chooseKind(state: State, kind: string): Step<State> {
-  return readModel(
-    withModel(state, {
-      kind,
-      filter: '',
-      entities: [],
-      position: null,
-      readAt: null,
-      more: false,
-      error: null,
-      notBefore: 0,
-    }),
-  );
+  return readModel(withModel(state, { ...unread, kind, filter: '', entities: [], position: null, more: false }));
 }
 
 export function filterModel(state: State, filter: string): Step<State> {
@@ -88,55 +75,32 @@ export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'mod
   const { reading } = state.model;
   if (reading === null || reading.number !== answer.request.number) return [state, []];
   if (!answer.outcome.ok)
-    return [withModel(state, { reading: null, error: answer.outcome.error, notBefore: state.now + retryMs }), []];
+    return [withModel(state, failed({ ...state.model, reading: null }, state.now, answer.outcome.error)), []];
   const { entities, position, more } = answer.outcome.value;
   const pages = [...reading.pages, ...entities].slice(0, entitiesMax);
   const after = entities.at(-1)?.id;
   if (more && after !== undefined && pages.length < entitiesMax) {
     const request = { ...answer.request, params: { ...answer.request.params, after } };
-    return [
-      withModel(state, { reading: { ...reading, pages } }),
-      [{ type: 'request', timeoutMs: pollTimeoutMs, request }],
-    ];
+    return [withModel(state, { reading: { ...reading, pages } }), [pollRequest(request)]];
   }
-  return [
-    withModel(state, {
-      reading: null,
-      entities: oneEach(pages).toSorted((a, b) => byText(a.name, b.name)),
-      position,
-      readAt: state.now,
-      more,
-      error: null,
-      notBefore: state.now + modelPollMs,
-    }),
-    [],
-  ];
+  const sorted = oneEach(pages).toSorted((a, b) => byText(a.name, b.name));
+  const model = { ...state.model, reading: null, entities: sorted, position, more };
+  return [withModel(state, answered(model, state.now, modelPollMs)), []];
 }
 
 export function readEntity(state: State, kind: string, id: string): Step<State> {
-  if (state.model.entityReading) return [state, []];
+  if (state.entity.pending > 0) return [state, []];
   return [
-    withModel(state, { entityReading: true }),
-    [{ type: 'request', timeoutMs: pollTimeoutMs, request: { verb: 'model.get', params: { kind, id } } }],
+    { ...state, entity: { ...state.entity, pending: 1 } },
+    [pollRequest({ verb: 'model.get', params: { kind, id } })],
   ];
 }
 
-export function takeEntity(state: State, answer: Extract<Answer, { verb: 'model.get' }>): Step<State> {
-  const notBefore = state.now + modelPollMs;
-  if (!answer.outcome.ok)
-    return [
-      withModel(state, { entityReading: false, entityError: answer.outcome.error, entityNotBefore: notBefore }),
-      [],
-    ];
-  return [
-    withModel(state, {
-      entityReading: false,
-      entityError: null,
-      entityNotBefore: notBefore,
-      entity: { ...answer.outcome.value, readAt: state.now },
-    }),
-    [],
-  ];
+export function takeEntity(state: State, { outcome }: Extract<Answer, { verb: 'model.get' }>): Step<State> {
+  const entity = outcome.ok
+    ? answered({ ...state.entity, found: outcome.value }, state.now, modelPollMs)
+    : failed(state.entity, state.now, outcome.error, modelPollMs);
+  return [{ ...state, entity }, []];
 }
 
 /** Applies changes from events to the shown list, without waiting for the next reading. */

@@ -5,9 +5,10 @@ import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
 import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
-import type { Answer, Effect, Request, Step } from '../messages.js';
+import type { Answer, Request, Step } from '../messages.js';
 import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
-import { placeOf, type SnapshotData, type State, withView } from '../state.js';
+import { answered, isDue, pollRequest } from '../poll.js';
+import { mayAsk, placeOf, type SnapshotData, type State, withView } from '../state.js';
 
 export interface SnapshotRow extends ListedSnapshot {
   readonly id: string;
@@ -29,34 +30,24 @@ export function snapshotRows({ snapshots }: State): readonly SnapshotRow[] {
 
 /** Asks each controller for its files, but only while the screen is open. */
 export function pollSnapshots(state: State): Step<State> {
-  const { waiting, notBefore } = state.snapshots;
-  if (placeOf(state).screen !== 'backups' || !state.connection.up || waiting > 0 || state.now < notBefore)
-    return [state, []];
+  if (placeOf(state).screen !== 'backups' || !mayAsk(state) || !isDue(state.snapshots, state.now)) return [state, []];
   const nodes = membersOf(state)
     .filter((row) => !row.silent && ['member', 'standalone'].includes(row.record?.status.state ?? ''))
     .map((row) => row.id);
   if (nodes.length === 0) return [state, []];
-  const effects = nodes.map((node): Effect => {
-    return { type: 'request', timeoutMs: pollTimeoutMs, request: { verb: 'snapshot.list', params: {}, node } };
-  });
+  const effects = nodes.map((node) => pollRequest({ verb: 'snapshot.list', params: {}, node }));
   const byNode = new Map([...state.snapshots.byNode].filter(([node]) => nodes.includes(node)));
-  return [{ ...state, snapshots: { ...state.snapshots, byNode, waiting: nodes.length } }, effects];
+  return [{ ...state, snapshots: { ...state.snapshots, byNode, pending: nodes.length } }, effects];
 }
 
 export function takeSnapshots(state: State, { request, outcome }: Extract<Answer, { verb: 'snapshot.list' }>): State {
   const { snapshots } = state;
   const before = snapshots.byNode.get(request.node)?.views ?? [];
   const entry = outcome.ok ? { views: outcome.value.snapshots, error: null } : { views: before, error: outcome.error };
-  const waiting = Math.max(0, snapshots.waiting - 1);
-  return {
-    ...state,
-    snapshots: {
-      byNode: new Map([...snapshots.byNode, [request.node, entry]]),
-      waiting,
-      readAt: waiting === 0 ? state.now : snapshots.readAt,
-      notBefore: state.now + snapshotsPollMs,
-    },
-  };
+  const byNode = new Map([...snapshots.byNode, [request.node, entry]]);
+  const next = answered({ ...snapshots, byNode }, state.now, snapshotsPollMs);
+  // The list counts as read only when all controllers have answered.
+  return { ...state, snapshots: next.pending === 0 ? next : { ...next, readAt: snapshots.readAt } };
 }
 
 export function verifySnapshot(state: State, { node, name }: SnapshotRow): Step<State> {
@@ -114,7 +105,7 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
   ];
 }
 
-export function takeTaken(state: State, answer: Extract<Answer, { verb: 'restore.take' }>): Step<State> {
+export function onRestoreFileRead(state: State, answer: Extract<Answer, { verb: 'restore.take' }>): Step<State> {
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.file !== null) return [state, []];
   if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];

@@ -1,27 +1,13 @@
-/** Stores what the cluster reports in the state: statuses, events, operations and answers. Every store is bounded. */
+/** Stores what the cluster reports in the state: statuses and events. Every store is bounded. */
 
 import { ageOf, heard, isOvertaken } from '../../../messaging/health/members.js';
-import type { NodeStatus, OperationView, QuorateEvent, RouterView } from '../../../messaging/index.js';
-import { byText } from '../../presentation/format.js';
-import {
-  eventsMax,
-  nodesMax,
-  operationsMax,
-  operationsPollMs,
-  pollTimeoutMs,
-  retryMs,
-  routersMax,
-  routersPageLimit,
-  routersPollMs,
-  routersPollMsPerRouter,
-  silentAfterMs,
-} from '../limits.js';
+import type { NodeStatus, QuorateEvent } from '../../../messaging/index.js';
+import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
-import type { Answer, Step } from '../messages.js';
 import type { EventData, EventRow, NodeRecord, RouterData, State } from '../state.js';
 import { withRows } from './history.js';
 import { measured } from './metrics.js';
-import { applyChanges, oneEach } from './model-data.js';
+import { applyChanges } from './model-data.js';
 import { record } from './series.js';
 
 export function takeStatus(state: State, status: NodeStatus): State {
@@ -105,87 +91,4 @@ export function countSeconds(state: State): State {
   const measured = state.connection.up && state.connection.since <= counting.second * 1_000;
   const perSecond = measured ? record(state.events.perSecond, counting.second, counting.count) : state.events.perSecond;
   return { ...state, events: { ...state.events, perSecond, counting: { second, count: 0 } } };
-}
-
-export function takeOperation(state: State, operation: OperationView): State {
-  const held = state.operations.byId.get(operation.id)?.operation;
-  if (held !== undefined && held.updatedAt > operation.updatedAt) return state;
-  const byId = new Map(state.operations.byId);
-  byId.set(operation.id, { operation, heardAt: state.now });
-  if (byId.size > operationsMax) {
-    const oldest = [...byId.values()].reduce((a, b) => (b.operation.startedAt < a.operation.startedAt ? b : a));
-    byId.delete(oldest.operation.id);
-  }
-  return { ...state, operations: { ...state.operations, byId } };
-}
-
-export function takeOperations(state: State, answer: Extract<Answer, { verb: 'operation.list' }>): State {
-  if (!answer.outcome.ok) {
-    return {
-      ...state,
-      operations: { ...state.operations, reading: false, error: answer.outcome.error, notBefore: state.now + retryMs },
-    };
-  }
-  const taken = answer.outcome.value.operations.reduce(takeOperation, state);
-  return {
-    ...taken,
-    operations: {
-      ...taken.operations,
-      reading: false,
-      error: null,
-      readAt: state.now,
-      notBefore: state.now + operationsPollMs,
-    },
-  };
-}
-
-export function readRouters(state: State): Step<State> {
-  return [
-    { ...state, routers: { ...state.routers, reading: [] } },
-    [
-      {
-        type: 'request',
-        timeoutMs: pollTimeoutMs,
-        request: { verb: 'routers.list', params: { limit: routersPageLimit } },
-      },
-    ],
-  ];
-}
-
-/** Adds one page. The shown list changes only when all pages have arrived. */
-export function takeRouters(state: State, answer: Extract<Answer, { verb: 'routers.list' }>): Step<State> {
-  const { reading } = state.routers;
-  if (reading === null) return [state, []];
-  if (!answer.outcome.ok) {
-    return [
-      {
-        ...state,
-        routers: { ...state.routers, reading: null, error: answer.outcome.error, notBefore: state.now + retryMs },
-      },
-      [],
-    ];
-  }
-  const { routers, more } = answer.outcome.value;
-  const views: readonly RouterView[] = [...reading, ...routers].slice(0, routersMax);
-  const after = routers.at(-1)?.id;
-  if (more && after !== undefined && views.length < routersMax) {
-    const request = { ...answer.request, params: { ...answer.request.params, after } };
-    return [
-      { ...state, routers: { ...state.routers, reading: views } },
-      [{ type: 'request', timeoutMs: pollTimeoutMs, request }],
-    ];
-  }
-  return [
-    {
-      ...state,
-      routers: {
-        views: oneEach(views).toSorted((a, b) => byText(a.id, b.id)),
-        readAt: state.now,
-        reading: null,
-        error: null,
-        notBefore: state.now + Math.max(routersPollMs, views.length * routersPollMsPerRouter),
-      },
-    },
-    [],
-  ];
 }

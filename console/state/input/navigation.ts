@@ -5,7 +5,16 @@ import { readEntity, readModel } from '../data/model-data.js';
 import { flashMs, flashOfTroubleMs, placesMax } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Effect, Step } from '../messages.js';
-import { type ListName, type Place, placeOf, type ScreenName, type State, type View, withView } from '../state.js';
+import {
+  type ListName,
+  type Place,
+  placeOf,
+  type ScreenName,
+  type State,
+  unreadEntity,
+  type View,
+  withView,
+} from '../state.js';
 
 /** Screens that can be opened by a digit; 0 opens the tenth. */
 export const numbered = [
@@ -111,11 +120,7 @@ function onArrival(state: State): Step<State> {
     case 'model':
       return state.model.readAt === null ? readModel(state) : [state, []];
     case 'entity':
-      return readEntity(
-        { ...state, model: { ...state.model, entity: null, entityError: null, entityReading: false } },
-        place.kind,
-        place.id,
-      );
+      return readEntity({ ...state, entity: unreadEntity }, place.kind, place.id);
     case 'changes':
       return readChanges(state, place.of);
     default:

@@ -2,9 +2,10 @@ import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
 import { formatAge, formatTime } from '../../presentation/format.js';
 import { changeText } from '../../presentation/past-changes.js';
-import { changesPollMs, changesShownMax, pollTimeoutMs, retryMs } from '../limits.js';
+import { changesPollMs, changesShownMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
-import { type ChangesOf, type State, unreadChanges } from '../state.js';
+import { answered, failed, isDue, pollRequest } from '../poll.js';
+import { type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
 import { type Column, newestChange, none } from './columns.js';
 
 const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === other?.kind && one?.id === other?.id;
@@ -13,38 +14,28 @@ const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === othe
 export function readChanges(state: State, of: ChangesOf): Step<State> {
   const held = isSame(state.changes.of, of) ? state.changes : unreadChanges;
   const params = { limit: changesShownMax, ...(of === null ? {} : { kind: of.kind, ref: of.id }) };
-  return [
-    { ...state, changes: { ...held, of, reading: true } },
-    [{ type: 'request', timeoutMs: pollTimeoutMs, request: { verb: 'model.history', params } }],
-  ];
+  return [{ ...state, changes: { ...held, of, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
 }
 
 export function takeChanges(state: State, answer: Extract<Answer, { verb: 'model.history' }>): Step<State> {
   const { of } = state.changes;
   const { kind, ref } = answer.request.params;
   if (kind !== of?.kind || ref !== of?.id) return [state, []];
-  const changes = { ...state.changes, reading: false };
-  if (!answer.outcome.ok)
-    return [{ ...state, changes: { ...changes, error: answer.outcome.error, notBefore: state.now + retryMs } }, []];
+  if (!answer.outcome.ok) return [{ ...state, changes: failed(state.changes, state.now, answer.outcome.error) }, []];
   const { changes: rows, forgotten, next, position } = answer.outcome.value;
-  return [
-    {
-      ...state,
-      changes: {
-        ...changes,
-        ...{ rows, forgotten, position, more: next !== null, error: null },
-        readAt: state.now,
-        notBefore: state.now + changesPollMs,
-      },
-    },
-    [],
-  ];
+  const changes = { ...state.changes, rows, forgotten, position, more: next !== null };
+  return [{ ...state, changes: answered(changes, state.now, changesPollMs) }, []];
 }
 
-/** Whether the model has changed since the list was read. */
-export function areChangesOld(state: State): boolean {
-  const { readAt, reading, notBefore, position } = state.changes;
-  if (reading || state.now < notBefore) return false;
+/** Reads the list only while its screen is open, and only if the model has changed. */
+export function pollChanges(state: State): Step<State> {
+  const place = placeOf(state);
+  const isWanted = place.screen === 'changes' && mayAsk(state) && isDue(state.changes, state.now) && isOutdated(state);
+  return isWanted ? readChanges(state, place.of) : [state, []];
+}
+
+function isOutdated(state: State): boolean {
+  const { readAt, position } = state.changes;
   const newest = newestChange(state);
   const isNewer =
     newest !== null && (newest.index > (position?.index ?? -1) || newest.timeline.epoch !== position?.timeline.epoch);

@@ -80,7 +80,7 @@ function ofPlace(state: State): Copied | null {
         state.routers.views.find((view) => view.id === place.router),
       );
     case 'entity':
-      return json(`${place.kind} ${place.id}`, state.model.entity?.entity);
+      return json(`${place.kind} ${place.id}`, state.entity.found?.entity);
     case 'moment':
       return ofHistory(place.row);
     case 'past-change':
