@@ -5,6 +5,7 @@ import { formatAge, plural } from '../presentation/format.js';
 import { textLines } from '../presentation/yaml.js';
 import { confirmationOf } from '../state/actions/change.js';
 import { barredBy } from '../state/actions/offers.js';
+import { keyHere } from '../state/input/keys.js';
 import { bodyRows } from '../state/layout.js';
 import type { ChangeOverlay } from '../state/overlays.js';
 import type { State } from '../state/state.js';
@@ -55,7 +56,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
       return [
         title([{ text: 'this cannot be saved', tone: 'bad' }]),
         ...errorLines(phase.error, width),
-        keyLine('e', 'open the editor again; your text is kept'),
+        keyLine(keyHere(state, 'edit'), 'open the editor again; your text is kept'),
       ];
     case 'reading':
       return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
@@ -84,7 +85,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
         ]),
         ...errorLines(phase.error, width),
         keyLine(
-          'r',
+          keyHere(state, 'again'),
           phase.requestId !== null
             ? 'send the same request again: it is saved only once'
             : base === null

@@ -4,6 +4,7 @@
  */
 import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';
+import { keyFor } from '../keys.js';
 import { cut, wrap } from '../presentation/text.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
@@ -42,7 +43,7 @@ export function Screens({ state }: { readonly state: State }) {
 /** A terminal too small for any screen still shows the cluster's health. */
 function TooSmall({ state }: { readonly state: State }) {
   const { columns, rows } = state.size;
-  const needed = `Quorate needs a terminal of ${columnsMin}x${rowsMin}; this one is ${columns}x${rows}. q quits.`;
+  const needed = `Quorate needs a terminal of ${columnsMin}x${rowsMin}; this one is ${columns}x${rows}. ${keyFor(state.keymap, 'quit')} quits.`;
   const { level, sentence } = judgeHealth(state);
   const lines = [needed, `${glyphs[level]} ${sentence}`].flatMap((text) => wrap(text, columns)).slice(0, rows);
   return <Text wrap="truncate">{lines.map((line) => cut(line, columns)).join('\n')}</Text>;

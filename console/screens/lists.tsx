@@ -5,6 +5,7 @@ import { formatPosition } from '../../messaging/position.js';
 import { formatAge, formatCount, formatDuration, formatTime, listed, plural } from '../presentation/format.js';
 import { knownIncidents } from '../state/data/history.js';
 import { kindsOf } from '../state/data/model-data.js';
+import { keyHere } from '../state/input/keys.js';
 import { isDetailed, listRows } from '../state/layout.js';
 import { entitiesMax } from '../state/limits.js';
 import type { ListName, State } from '../state/state.js';
@@ -146,7 +147,7 @@ export function Contexts({ state }: ScreenProps) {
       state={state}
       name="contexts"
       title="Contexts"
-      info={[{ text: context === null ? info : `enter switches to one; ${info}`, tone: 'dim' }]}
+      info={[{ text: context === null ? info : `${keyHere(state, 'enter')} switches to one; ${info}`, tone: 'dim' }]}
     />
   );
 }

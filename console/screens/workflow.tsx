@@ -3,26 +3,32 @@
  * that the controllers keep.
  */
 import { Box } from 'ink';
-import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../messaging/index.js';
-import { keyFor } from '../keys.js';
-import { capital, formatAge, formatCount, formatDuration, formatTime, plural } from '../presentation/format.js';
-import { ofName } from '../presentation/of-name.js';
+import type { OperationPlan, OperationView } from '../../messaging/index.js';
+import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
+import { operationState, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
-import { fitted } from '../presentation/text.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { cancelWord } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
+import { keyHere } from '../state/input/keys.js';
 import { bodyRows } from '../state/layout.js';
 import { operationSilentMs } from '../state/limits.js';
-import { operationState } from '../state/lists/record-columns.js';
 import type { PreparingOverlay, ResumeHow, WorkflowOverlay } from '../state/overlays.js';
 import { knownUntil, type State } from '../state/state.js';
-import { glyphs, type Level, type Tone } from '../theme.js';
+import { glyphs } from '../theme.js';
 import { confirmationSpans } from './components/confirmation.js';
 import { headingSpans } from './components/heading.js';
-import { Line, type Span, type Spans } from './components/line.js';
+import { Line, type Spans } from './components/line.js';
+import {
+  findingLines,
+  impactLines,
+  planLines,
+  stepLines,
+  trailLines,
+  verdictLine,
+} from './components/operation-lines.js';
 import { errorLines } from './details.js';
-import { keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
+import { keyLine, sentenceLines, TextScreen } from './text.js';
 
 export function Workflow({ state, dialog }: { readonly state: State; readonly dialog: WorkflowOverlay }) {
   const width = state.size.columns;
@@ -56,7 +62,7 @@ export function Preparing({ state, dialog }: { readonly state: State; readonly d
   const lines = [
     title,
     ...errorLines(dialog.error, width),
-    ...(dialog.error === null ? [] : [keyLine('r', 'try again')]),
+    ...(dialog.error === null ? [] : [keyLine(keyHere(state, 'again'), 'try again')]),
   ];
   return <TextScreen state={state} lines={lines} top={0} />;
 }
@@ -69,7 +75,7 @@ function promptSpans(state: State, dialog: WorkflowOverlay): Spans | null {
     return [
       { text: ` ${glyphs.bad} A check failed: `, tone: 'bad' },
       { text: 'fix the problem, then check again: ' },
-      { text: 'r', tone: 'key' },
+      { text: keyHere(state, 'again'), tone: 'key' },
     ];
   }
   if (state.locked)
@@ -117,7 +123,7 @@ function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
           },
         ]),
         ...errorLines(phase.error, width),
-        ...againLines(phase),
+        ...againLines(keyHere(state, 'again'), phase),
       ];
     case 'watching':
       return watchingLines(state, phase.operation, phase.error === null ? [] : errorLines(phase.error, width));
@@ -149,18 +155,18 @@ function refusedInfo(uncertain: boolean): string {
   return uncertain ? 'no answer: it may or may not have started' : 'was refused';
 }
 
-function againLines(phase: Extract<WorkflowOverlay['phase'], { step: 'refused' }>): readonly Spans[] {
+function againLines(key: string, phase: Extract<WorkflowOverlay['phase'], { step: 'refused' }>): readonly Spans[] {
   const what =
     phase.during === 'plan'
       ? 'run the checks again'
       : phase.retry === null
         ? 'start again with the checks'
         : 'send the same request again: it starts only once';
-  return [keyLine('r', what)];
+  return [keyLine(key, what)];
 }
 
 export function watchingLines(state: State, id: string, problem: readonly Spans[]): readonly Spans[] {
-  return recordLines(state, id, problem, nextLines);
+  return recordLines(state, id, problem, (operation) => nextLines(keyHere(state, 'actions'), operation));
 }
 
 /** @param next the commands that are still available for the operation. */
@@ -194,109 +200,9 @@ export function OperationScreen({ state, id }: { readonly state: State; readonly
 /** For a restore: the key that lists the entities it would change, or the list. */
 function entityLines(state: State, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
   if (plan.entities === undefined || plan.entities.length === 0) return [];
-  const key = keyFor(state.keymap, 'entities');
+  const key = keyHere(state, 'entities');
   if (lists !== true) return [keyLine(key, 'list the entities that would change'), []];
   return [...entityTexts(plan).map((text): Spans => [{ text: `   ${text}` }]), keyLine(key, 'hide this list'), []];
-}
-
-function planLines(plan: OperationPlan, width: number): readonly Spans[] {
-  const passed = plan.findings.filter((finding) => finding.outcome === 'ok');
-  return [
-    verdictLine(plan.findings),
-    ...findingLines(
-      plan.findings.filter((finding) => finding.outcome !== 'ok'),
-      width,
-    ),
-    [],
-    ...impactLines(plan.before, plan.after),
-    [],
-    [{ text: ' Steps', tone: 'strong' }],
-    ...plan.steps.map((step, index): Spans => [{ text: `   ${index + 1}. `, tone: 'dim' }, { text: step.title }]),
-    // Passed checks come last, because they need no attention and would fill a small terminal.
-    ...(passed.length === 0 ? [] : [[], [{ text: ' Checks that passed', tone: 'strong' as const }]]),
-    ...findingLines(passed, width),
-  ];
-}
-
-const worstFirst: readonly Level[] = ['bad', 'warn', 'info', 'ok'];
-
-function verdictLine(findings: readonly Finding[]): Spans {
-  const failed = findings.filter((finding) => finding.outcome === 'fail').length;
-  const warned = findings.filter((finding) => finding.outcome === 'warn').length;
-  const odd = findings.filter((finding) => outcomeLevel(finding.outcome) === 'info').length;
-  const verdict: Span =
-    failed > 0
-      ? { text: `${failed} failed`, tone: 'bad' }
-      : warned > 0
-        ? { text: `passed, ${plural(warned, 'warning')}`, tone: 'warn' }
-        : odd > 0
-          ? { text: `passed, ${odd} not understood by this version`, tone: 'info' }
-          : { text: `all ${formatCount(findings.length)} passed`, tone: 'ok' };
-  return [{ text: ' Checks  ', tone: 'strong' }, verdict];
-}
-
-/** Findings of the checks, failures first, because the operator must read those. */
-function findingLines(findings: readonly Finding[], width: number): readonly Spans[] {
-  const sorted = [...findings].sort(
-    (a, b) => worstFirst.indexOf(outcomeLevel(a.outcome)) - worstFirst.indexOf(outcomeLevel(b.outcome)),
-  );
-  return sorted.flatMap((finding) => {
-    const tone = outcomeLevel(finding.outcome);
-    const [first, ...rest] = sentenceLines(' ', finding.sentence, width - 8, finding.outcome === 'ok' ? 'plain' : tone);
-    const mark: Span = { text: `   ${glyphs[tone]} ${finding.outcome.padEnd(4)} `, tone };
-    return [
-      [mark, ...(first ?? []).slice(1)],
-      ...rest.map((line): Spans => [{ text: '       ' }, ...line]),
-      ...remedyLines(finding.remedy, width - 8).map((line): Spans => [{ text: '       ' }, ...line]),
-    ];
-  });
-}
-
-/** An outcome that only a newer version knows is shown as neutral. */
-function outcomeLevel(outcome: Finding['outcome']): Level {
-  switch (outcome) {
-    case 'ok':
-      return 'ok';
-    case 'warn':
-      return 'warn';
-    case 'fail':
-      return 'bad';
-    default:
-      return 'info';
-  }
-}
-
-/** Voters and quorum before and after the operation, side by side; anything that gets worse is marked. */
-export function impactLines(before: Impact, after: Impact): readonly Spans[] {
-  const rows: readonly {
-    readonly name: string;
-    readonly from: number;
-    readonly to: number;
-    readonly more: 'better' | 'either';
-  }[] = [
-    { name: 'Voters', from: before.voters, to: after.voters, more: 'either' },
-    { name: 'of them healthy', from: before.healthyVoters, to: after.healthyVoters, more: 'either' },
-    { name: 'Needed for a quorum', from: before.quorum, to: after.quorum, more: 'either' },
-    { name: 'Failures survived', from: before.failuresSurvived, to: after.failuresSurvived, more: 'better' },
-  ];
-  return [
-    [
-      { text: ` ${fitted('The cluster', 22)}`, tone: 'strong' },
-      { text: `${fitted('now', 4, 'right')}   after`, tone: 'dim' },
-    ],
-    ...rows.map((row): Spans => {
-      const worse = row.more === 'better' && row.to < row.from;
-      const better = row.more === 'better' && row.to > row.from;
-      const tone: Tone = worse ? 'warn' : better ? 'ok' : row.to === row.from ? 'dim' : 'plain';
-      return [
-        { text: `   ${fitted(row.name, 20)}`, tone: 'dim' },
-        { text: fitted(String(row.from), 4, 'right') },
-        { text: ' → ', tone: 'dim' },
-        { text: row.to < 0 ? 'no quorum' : String(row.to), tone },
-        { text: worse ? `  ${glyphs.warn} fewer` : better ? '  more' : '', tone },
-      ];
-    }),
-  ];
 }
 
 function operationLines(state: State, operation: OperationView, next: readonly Spans[]): readonly Spans[] {
@@ -304,7 +210,7 @@ function operationLines(state: State, operation: OperationView, next: readonly S
   const { text, tone } = operationState(operation);
   const took = formatDuration((operation.finishedAt ?? knownUntil(state)) - operation.startedAt);
   const title = headingSpans({
-    title: capital(operationTitle(operation)),
+    title: titleOf(operation),
     info: [
       { text, tone },
       { text: `  ${took}`, tone: 'dim' },
@@ -313,14 +219,14 @@ function operationLines(state: State, operation: OperationView, next: readonly S
   });
   return [
     title,
-    ...historyLines(operation, width),
+    ...trailLines(operation, width),
     [],
     // The result comes before the long lists, so that it is visible in a small terminal.
     ...resultLines(state, operation),
     ...errorLines(operation.error, width),
     ...next,
-    ...stepLines('Steps', operation.steps, state, width),
-    ...stepLines('Verified', operation.verifications, state, width),
+    ...stepLines('Steps', operation.steps, knownUntil(state), width),
+    ...stepLines('Verified', operation.verifications, knownUntil(state), width),
     ...impactLines(operation.before, operation.after),
     [],
     verdictLine(operation.findings),
@@ -328,93 +234,10 @@ function operationLines(state: State, operation: OperationView, next: readonly S
   ];
 }
 
-/** The operation's history: who requested, cancelled and resumed it, from where and when. */
-function historyLines(operation: OperationView, width: number): readonly Spans[] {
-  const { requestedBy, origin, startedAt, runner, id, cancellation, resumptions = [] } = operation;
-  const asked = `requested ${byWhom(requestedBy, origin, startedAt)}, run by ${runner}, id ${id}`;
-  return [
-    ...sentenceLines(' ', asked, width, 'dim'),
-    ...resumptions.flatMap(({ by, origin: from, at, how, after }) => [
-      ...(after === null ? [] : sentenceLines(glyphs.bad, `failed: ${after.message}`, width, 'dim')),
-      ...sentenceLines(
-        glyphs.info,
-        `resumed ${byWhom(by, from, at)}: ${ofName(resumedWords, how) ?? how}`,
-        width,
-        'dim',
-      ),
-    ]),
-    ...(cancellation === undefined
-      ? []
-      : sentenceLines(
-          glyphs.warn,
-          `cancelled ${byWhom(cancellation.by, cancellation.origin, cancellation.at)}: its steps are undone`,
-          width,
-          'warn',
-        )),
-  ];
-}
-
-const resumedWords: Readonly<Record<string, string>> = {
-  anew: 'from the beginning',
-  forward: 'from the failed step',
-  back: 'to finish undoing its steps',
-};
-
-function byWhom(name: string, origin: string | null | undefined, at: number): string {
-  return `by ${name}${origin == null ? '' : ` from ${origin}`} at ${formatTime(at)}`;
-}
-
-function stepLines(title: string, steps: readonly StepRecord[], state: State, width: number): readonly Spans[] {
-  if (steps.length === 0) return [];
-  return [
-    [{ text: ` ${title}`, tone: 'strong' }],
-    ...steps.flatMap((step): readonly Spans[] => {
-      const { glyph, tone } = stepLook(step.state);
-      const timed = step.finishedAt !== null || step.state === 'running';
-      const took =
-        step.startedAt === null || !timed
-          ? ''
-          : formatDuration((step.finishedAt ?? knownUntil(state)) - step.startedAt);
-      const lines = sentenceLines(
-        ' ',
-        step.detail === '' ? step.title : `${step.title}: ${step.detail}`,
-        width - 22,
-        tone === 'dim' ? 'dim' : 'plain',
-      );
-      return lines.map(
-        (line, index): Spans => [
-          { text: index === 0 ? `   ${glyph} ${step.state.padEnd(7)} ` : ' '.repeat(13), tone },
-          { text: index === 0 ? fitted(took, 7, 'right') : ' '.repeat(7), tone: 'dim' },
-          ...line.slice(0, 1).map((span) => ({ ...span, text: '  ' })),
-          ...line.slice(1),
-        ],
-      );
-    }),
-    [],
-  ];
-}
-
-function stepLook(state: StepRecord['state']): { readonly glyph: string; readonly tone: Tone } {
-  switch (state) {
-    case 'pending':
-      return { glyph: '·', tone: 'dim' };
-    case 'running':
-      return { glyph: '▸', tone: 'info' };
-    case 'done':
-      return { glyph: glyphs.ok, tone: 'ok' };
-    case 'failed':
-      return { glyph: glyphs.bad, tone: 'bad' };
-    case 'skipped':
-      return { glyph: glyphs.info, tone: 'dim' };
-    default:
-      return { glyph: glyphs.info, tone: 'info' };
-  }
-}
-
 /** The commands that are still available for the operation. */
-function nextLines({ state, cancellation }: OperationView): readonly Spans[] {
-  if (state === 'failed') return [keyLine('a', 'resume it'), []];
-  return state === 'running' && cancellation === undefined ? [keyLine('a', 'cancel it'), []] : [];
+function nextLines(key: string, { state, cancellation }: OperationView): readonly Spans[] {
+  if (state === 'failed') return [keyLine(key, 'resume it'), []];
+  return state === 'running' && cancellation === undefined ? [keyLine(key, 'cancel it'), []] : [];
 }
 
 /** Reports success only if all verifications have passed. */

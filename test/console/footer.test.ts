@@ -1,7 +1,7 @@
 /** Every key that the footer names works as the footer says. */
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import { keyLabel } from '../../console/keys.js';
+import { bindings, keyLabel, keymapOf } from '../../console/keys.js';
 import { contextsOf } from '../../console/state/input/keys.js';
 import { reduceAll } from '../../console/state/reduce.js';
 import type { State } from '../../console/state/state.js';
@@ -18,11 +18,25 @@ function footerKeys(state: State): readonly string[] {
   );
 }
 
+test('every hint on every screen names the key of the operator, not the built-in one', (t) => {
+  const keymap = keymapOf(bindings.map((binding) => ({ ...binding, keys: [`alt-${binding.keys[0]}`] })));
+  const hints = Object.values(scenes).flatMap((make) => [
+    ...frameOf({ ...make({ columns: 200, rows: 60 }), keymap }).matchAll(/(?:Press|check again:) (\S+)/g),
+  ]);
+  t.true(hints.length >= 8, `${hints.length} hints`);
+  t.deepEqual(
+    hints.filter(([, key]) => key?.startsWith('alt-') !== true).map(([hint]) => hint),
+    [],
+  );
+});
+
 for (const [name, make] of Object.entries(scenes))
   test(`${name}: every key that the footer names does something, or says why not`, (t) => {
     const state = make(size);
     const named = footerKeys(state);
-    t.true(named.length >= (state.view.prompt === null ? 1 : 0));
+    // While a filter is typed, the last row shows the filter instead of keys.
+    if (state.view.prompt === null) t.not(named.length, 0, 'the footer names no key');
+    else t.true(frameOf(state).includes(`/${state.view.prompt.input.text}`), 'the filter is shown');
     for (const key of named) {
       const [after, effects] = reduceAll(state, keys(key));
       t.true(effects.length > 0 || !isDeepStrictEqual(after, state), key);

@@ -3,7 +3,7 @@
  * the rest of the screen.
  */
 import test from 'ava';
-import { titleOf } from '../../console/cli/commands/operations/operation-flow.js';
+import { titleOf } from '../../console/presentation/operation.js';
 import type { State } from '../../console/state/state.js';
 import { createApiClient } from '../../messaging/api-client.js';
 import { openConnection } from '../../messaging/nats/connection.js';

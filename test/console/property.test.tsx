@@ -285,6 +285,9 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
     if (phase.step === 'planned') return confirmed(phase.plan.confirmation);
     return phase.step === 'asking' ? confirmed(cancelWord) : keys(pick(random, ['r', 'esc']));
   }
+  // Few seeds stay on the screen of backups until its list is answered.
+  if (state.view.places.at(-1)?.screen === 'backups' && !reached.has('answer snapshot.list'))
+    return [randomAnswer(random, { verb: 'snapshot.list', params: {}, node: 'n1' })];
   // Long names of files take long to be looked for among a hundred others of the kind.
   const ids = commandsOf(state)
     .filter(({ id, changes }) => id.length < 40 && (changes || random() < 0.2))

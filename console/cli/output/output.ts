@@ -4,6 +4,7 @@
  */
 import { styleText } from 'node:util';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { Emphasis } from '../../presentation/operation.js';
 import { toJson, toYaml } from '../../presentation/serialize.js';
 import { clean, harmless, harmlessLines, wrap } from '../../presentation/text.js';
 
@@ -26,6 +27,12 @@ export interface Io {
 }
 
 export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';
+
+const styles: Readonly<Record<Emphasis, Style>> = { ok: 'good', info: 'accent', warn: 'warn', bad: 'bad', dim: 'dim' };
+
+export function styleOf(emphasis: Emphasis): Style {
+  return styles[emphasis];
+}
 
 const formats = { good: 'green', warn: 'yellow', bad: 'red', dim: 'dim', bold: 'bold', accent: 'cyan' } as const;
 
@@ -102,19 +109,19 @@ export class Output {
   }
 
   /** Text may come from a file or from the network, so it must not control the terminal. */
-  #asText(text: string, stream: Stream): string {
+  asText(text: string, stream: Stream): string {
     return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
   }
 
   print(text: string): void {
-    this.#io.stdout.write(`${this.#asText(text, this.#io.stdout)}\n`);
+    this.#io.stdout.write(`${this.asText(text, this.#io.stdout)}\n`);
   }
 
   /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */
   redraw(lines: readonly string[]): void {
     const shown = lines.slice(0, Math.max(1, (this.#io.stdout.rows ?? 24) - 1));
     this.#io.stdout.write(
-      `\u001b[H${shown.map((line) => `${this.#asText(line, this.#io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
+      `\u001b[H${shown.map((line) => `${this.asText(line, this.#io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
     );
   }
 
@@ -130,14 +137,12 @@ export class Output {
 
   /** Prints additional information on stderr; not with --quiet or --json. */
   note(text: string): void {
-    if (!this.quiet && !this.json) this.#io.stderr.write(`${this.#asText(text, this.#io.stderr)}\n`);
+    if (!this.quiet && !this.json) this.#io.stderr.write(`${this.asText(text, this.#io.stderr)}\n`);
   }
 
   warn(text: string): void {
     if (this.json) return;
-    this.#io.stderr.write(
-      `${this.style('warn', 'warning:', this.#io.stderr)} ${this.#asText(text, this.#io.stderr)}\n`,
-    );
+    this.#io.stderr.write(`${this.style('warn', 'warning:', this.#io.stderr)} ${this.asText(text, this.#io.stderr)}\n`);
   }
 
   /** Prints an error on stderr: as text, or with --json as an object. */

@@ -1,77 +1,37 @@
 /** Draws a list as a table. Only the visible rows are drawn, whatever the length of the list. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { type Digit, keyFor } from '../../keys.js';
-import { formatCount } from '../../presentation/format.js';
+import { type FittedColumn, fitColumns } from '../../presentation/fit-columns.js';
+import { capital, formatCount } from '../../presentation/format.js';
 import { cells, cut, cutMiddle, fitted, wrap } from '../../presentation/text.js';
+import { keyHere } from '../../state/input/keys.js';
 import type { Column } from '../../state/lists/columns.js';
 import { cursorOf, shownRows, tableOf, topOf } from '../../state/lists/rows.js';
 import type { ListName, State } from '../../state/state.js';
 import { Line, type Span, type Spans, spokenText } from './line.js';
 
-export interface Placed<Row> {
-  readonly column: Column<Row>;
-  readonly width: number;
-  readonly gap: string;
-}
+type Placed<Row> = FittedColumn<Column<Row>>;
 
 const markWidth = 2;
-
-/**
- * Chooses the columns that fit into `width`; the most dispensable are dropped first. Free space goes to the columns that identify
- * a row, up to the width `wanted` by their contents, and then to the others that may grow.
- */
-export function placeColumns<Row>(
-  columns: readonly Column<Row>[],
-  width: number,
-  wanted: (column: Column<Row>) => number = () => 0,
-): readonly Placed<Row>[] {
-  const gap = gapFor(width);
-  const room = width - markWidth;
-  const taken = (kept: readonly Column<Row>[]): number =>
-    kept.reduce((sum, column, index) => sum + column.width + gapBefore(kept[index - 1], column, gap).length, 0);
-  let kept = columns;
-  while (taken(kept) > room) {
-    const most = Math.max(...kept.map((column) => column.dispensable ?? 0));
-    if (most === 0) break;
-    kept = kept.filter((column) => (column.dispensable ?? 0) !== most);
-  }
-  let left = Math.max(0, room - taken(kept));
-  const widths = kept.map((column) => column.width);
-  for (const [index, column] of kept.entries()) {
-    if (column.names !== true) continue;
-    const room = Math.min(column.widthMax ?? column.width, wanted(column)) - column.width;
-    const more = Math.max(0, Math.min(left, room));
-    widths[index] = column.width + more;
-    left -= more;
-  }
-  // Columns grow in turn, one cell at a time, until each has the width that it can use.
-  for (let grown = true; left > 0 && grown; ) {
-    grown = false;
-    for (const [index, column] of kept.entries()) {
-      const now = widths[index] ?? 0;
-      if (left === 0 || now >= (column.widthMax ?? column.width)) continue;
-      widths[index] = now + 1;
-      left -= 1;
-      grown = true;
-    }
-  }
-  return kept.map((column, index) => ({
-    column,
-    width: widths[index] ?? column.width,
-    gap: gapBefore(kept[index - 1], column, gap),
-  }));
-}
-
 const gapWide = 2;
 
-function gapFor(width: number): number {
-  return width < 100 ? 1 : gapWide;
-}
-
-/** A number followed by a number needs the wider gap, so that the two are not read as one. */
-function gapBefore<Row>(before: Column<Row> | undefined, column: Column<Row>, gap: number): string {
-  if (before === undefined) return '';
-  return ' '.repeat(before.align === 'right' && column.align !== 'right' ? gapWide : gap);
+/** Free space goes first to the columns that identify a row, up to the width that their `contents` need. */
+function placeColumns<Row>(
+  columns: readonly Column<Row>[],
+  width: number,
+  contents: (column: Column<Row>) => number,
+): readonly Placed<Row>[] {
+  return fitColumns(columns, {
+    width: width - markWidth,
+    rangeOf: (column) => ({
+      min: column.width,
+      max: column.widthMax ?? column.width,
+      preferred: column.names === true ? contents(column) : undefined,
+    }),
+    // A text that follows a number needs the wider gap, so that the two are not read as one.
+    gapBetween: (before, column) =>
+      width >= 100 || (before.align === 'right' && column.align !== 'right') ? gapWide : 1,
+  });
 }
 
 /**
@@ -149,7 +109,7 @@ function emptyText<Name extends ListName>(state: State, name: Name): string {
   const { filter } = state.view.lists[name];
   const { total } = shownRows(state, name);
   return filter !== '' && total > 0
-    ? `None of ${formatCount(total)} matches "${filter}". Esc clears the filter.`
+    ? `None of ${formatCount(total)} matches "${filter}". ${capital(keyHere(state, 'back'))} clears the filter.`
     : tableOf(name).empty(state);
 }
 
@@ -160,7 +120,7 @@ function titleSpans<Row>(placed: readonly Placed<Row>[], sort: State['view']['li
       const marked = sort?.column === column.key;
       // The arrow for the sort order is never cut, but the title may be.
       const title = marked ? `${cut(column.title, width - 1)}${sort.descending ? '↓' : '↑'}` : column.title;
-      return [{ text: gap }, { text: fitted(title, width, column.align), tone: marked ? 'accent' : 'dim' }];
+      return [{ text: ' '.repeat(gap) }, { text: fitted(title, width, column.align), tone: marked ? 'accent' : 'dim' }];
     }),
   ];
 }
@@ -176,7 +136,7 @@ function rowSpans<Row>(row: Row, placed: readonly Placed<Row>[], state: State, l
     ...placed.flatMap(({ column, width, gap }): Span[] => {
       const cell = column.cell(row, state);
       const text = column.names === true ? cutMiddle(cell.text, width) : cell.text;
-      return [{ text: gap }, { text: fitted(text, width, column.align), tone: cell.tone }];
+      return [{ text: ' '.repeat(gap) }, { text: fitted(text, width, column.align), tone: cell.tone }];
     }),
   ];
 }

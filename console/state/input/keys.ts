@@ -1,5 +1,5 @@
 /** Handles keys. The key table maps a key to an action; this file carries the action out on the current screen. */
-import type { Action, KeyContext } from '../../keys.js';
+import { type Action, type KeyContext, keyFor, keysIn } from '../../keys.js';
 import { byText } from '../../presentation/format.js';
 import {
   editHere,
@@ -70,6 +70,11 @@ export function contextsOf(state: State): readonly KeyContext[] {
     case 'new-controller':
       return ['text', 'everywhere'];
   }
+}
+
+/** The key that has this action on the current screen, for a hint. Where no key has it here, the key that has it elsewhere. */
+export function keyHere(state: State, action: Action): string {
+  return keysIn(state.keymap, contextsOf(state), [action]) || keyFor(state.keymap, action);
 }
 
 function overlayContexts(overlay: Overlay): readonly KeyContext[] {

@@ -1,5 +1,5 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
-import type { Action } from '../../keys.js';
+import { type Action, keyFor } from '../../keys.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
 import { type Command, commandsOf, findCommand, openOperationActions, runCommand } from '../actions/commands.js';
 import { inUndo } from '../actions/undo.js';
@@ -185,7 +185,7 @@ function closeWorkflow(state: State, overlay: Extract<Overlay, { kind: 'workflow
   if (phase.step !== 'watching') return [closed, []];
   const held = state.operations.byId.get(phase.operation);
   return held?.operation.finishedAt === null
-    ? flashed(closed, 'info', 'The operation continues. See Operations (6).')
+    ? flashed(closed, 'info', `The operation continues. See Operations (${keyFor(state.keymap, 'screen-6')}).`)
     : [closed, []];
 }
 

@@ -6,6 +6,7 @@
 import { type ClusterFacts, isFresh, lagOf, leaderOf, type MemberRow } from '../../../messaging/health/members.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { ColumnHead } from '../../presentation/fit-columns.js';
 import { formatAge, formatCount, formatDuration } from '../../presentation/format.js';
 import { glyphs, type Tone } from '../../theme.js';
 import { lagEntriesMax, staleAfterMs } from '../limits.js';
@@ -16,19 +17,15 @@ export interface Cell {
   readonly tone?: Tone;
 }
 
-export interface Column<Row> {
+export interface Column<Row> extends ColumnHead {
   readonly key: string;
-  readonly title: string;
   readonly width: number;
   /** Largest width to which the column may grow; growing columns share the free space. */
   readonly widthMax?: number;
   /** The column identifies the row, so it grows first and is cut in the middle. */
   readonly names?: boolean;
-  readonly align?: 'left' | 'right';
   /** The value changes constantly, so screen readers skip the column. */
   readonly restless?: boolean;
-  /** Columns with a higher number are dropped first when there is no room. */
-  readonly dispensable?: number;
   readonly cell: (row: Row, state: State) => Cell;
   /** The value to sort by; without it, the column cannot be sorted. */
   readonly by?: (row: Row) => string | number;
@@ -101,7 +98,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Term',
     width: 5,
     widthMax: 8,
-    dispensable: 1,
+    dropOrder: 1,
     align: 'right',
     cell: (row, state) => said(row, state, numberCell(row.raft?.term)),
     by: (row) => row.raft?.term ?? -1,
@@ -112,7 +109,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Commit',
     width: 8,
     widthMax: 13,
-    dispensable: 2,
+    dropOrder: 2,
     align: 'right',
     cell: (row, state) => said(row, state, numberCell(row.raft?.commit)),
     by: (row) => row.raft?.commit ?? -1,
@@ -123,7 +120,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Applied',
     width: 8,
     widthMax: 13,
-    dispensable: 3,
+    dropOrder: 3,
     align: 'right',
     cell: (row, state) => said(row, state, numberCell(row.raft?.applied)),
     by: (row) => row.raft?.applied ?? -1,
@@ -147,7 +144,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     width: 7,
     widthMax: 8,
     align: 'right',
-    dispensable: 6,
+    dropOrder: 6,
     cell: (row) => (row.progress?.lastContactMs == null ? none : { text: formatDuration(row.progress.lastContactMs) }),
     by: (row) => row.progress?.lastContactMs ?? -1,
   },
@@ -156,7 +153,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Version',
     width: 9,
     widthMax: 14,
-    dispensable: 5,
+    dropOrder: 5,
     cell: (row) => (row.record === null ? none : { text: row.record.status.version }),
     by: (row) => row.record?.status.version ?? '',
   },
@@ -165,7 +162,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Name',
     width: 14,
     widthMax: 28,
-    dispensable: 8,
+    dropOrder: 8,
     cell: (row) => ({ text: row.name === '' ? '-' : row.name, tone: 'dim' }),
     by: (row) => row.name,
   },
@@ -174,7 +171,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     restless: true,
     title: 'Running',
     width: 8,
-    dispensable: 7,
+    dropOrder: 7,
     align: 'right',
     cell: (row, state) =>
       row.record === null
@@ -188,7 +185,7 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     title: 'Heard',
     width: 8,
     align: 'right',
-    dispensable: 4,
+    dropOrder: 4,
     cell: (row) => heard(row.ageMs),
     by: (row) => row.ageMs ?? Number.MAX_SAFE_INTEGER,
   },
@@ -277,7 +274,7 @@ export const routerColumns: readonly Column<RouterView>[] = [
     title: 'Behind',
     width: 7,
     align: 'right',
-    dispensable: 3,
+    dropOrder: 3,
     cell: (row, state) => numberCell(routerBehind(row, newestChange(state))),
     by: (row) => -(row.position?.index ?? -1),
   },
@@ -286,7 +283,7 @@ export const routerColumns: readonly Column<RouterView>[] = [
     title: 'List at',
     width: 8,
     align: 'right',
-    dispensable: 5,
+    dropOrder: 5,
     cell: (row) => (row.endpointsIndex === 0 ? none : numberCell(row.endpointsIndex)),
     by: (row) => row.endpointsIndex,
   },
@@ -295,7 +292,7 @@ export const routerColumns: readonly Column<RouterView>[] = [
     title: 'Version',
     width: 9,
     widthMax: 14,
-    dispensable: 2,
+    dropOrder: 2,
     cell: (row) => ({ text: row.version }),
     by: (row) => row.version,
   },
@@ -304,7 +301,7 @@ export const routerColumns: readonly Column<RouterView>[] = [
     title: 'Hello by',
     width: 10,
     widthMax: 20,
-    dispensable: 4,
+    dropOrder: 4,
     cell: (row) => (row.connectedTo === null ? none : { text: row.connectedTo }),
     by: (row) => row.connectedTo ?? '',
   },
@@ -314,7 +311,7 @@ export const routerColumns: readonly Column<RouterView>[] = [
     title: 'Contact',
     width: 8,
     align: 'right',
-    dispensable: 1,
+    dropOrder: 1,
     cell: (row, state) => ({
       text: formatAge(row.lastContactMs + Math.max(0, state.now - (state.routers.readAt ?? state.now))),
       tone: row.online ? 'plain' : 'dim',

@@ -5,6 +5,7 @@ import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { OperationView } from '../../../messaging/schemas/operations.js';
 import { formatAge, formatBytes, formatClock, formatDuration, formatTime } from '../../presentation/format.js';
+import { currentStep, operationState } from '../../presentation/operation.js';
 import { operationTitle, shortId } from '../../presentation/workflow-names.js';
 import { glyphs, levelWords } from '../../theme.js';
 import type { SnapshotRow } from '../data/snapshots.js';
@@ -42,7 +43,7 @@ export const entityColumns: readonly Column<Entity>[] = [
     key: 'updated',
     title: 'Updated',
     width: 19,
-    dispensable: 1,
+    dropOrder: 1,
     cell: (row) => ({ text: formatTime(row.updatedAt), tone: 'dim' }),
     by: (row) => row.updatedAt,
   },
@@ -51,7 +52,7 @@ export const entityColumns: readonly Column<Entity>[] = [
     title: 'Tags',
     width: 12,
     widthMax: 60,
-    dispensable: 2,
+    dropOrder: 2,
     cell: (row) => ({
       text: Object.entries(row.tags)
         .map(([key, value]) => `${key}=${value}`)
@@ -67,7 +68,7 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
     key: 'level',
     title: 'Level',
     width: 7,
-    dispensable: 1,
+    dropOrder: 1,
     cell: (row) => ({
       text: `${glyphs[row.level]} ${levelWords[row.level]}`,
       tone: row.level === 'info' ? 'dim' : row.level,
@@ -79,7 +80,7 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
     title: 'Event',
     width: 20,
     widthMax: 26,
-    dispensable: 2,
+    dropOrder: 2,
     cell: (row) => ({ text: row.type }),
     by: (row) => row.type,
   },
@@ -88,7 +89,7 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
     title: 'From',
     width: 8,
     widthMax: 20,
-    dispensable: 3,
+    dropOrder: 3,
     cell: (row) => ({ text: row.source }),
     by: (row) => row.source,
   },
@@ -124,30 +125,6 @@ export const historyColumns: readonly Column<HistoryRow>[] = [
   ...happenedColumns,
 ];
 
-export function operationState(operation: OperationView): Cell {
-  switch (operation.state) {
-    case 'running':
-      return { text: `${glyphs.info} running`, tone: 'info' };
-    case 'rolling-back':
-      return { text: `${glyphs.warn} rolling back`, tone: 'warn' };
-    case 'done':
-      return { text: `${glyphs.ok} done`, tone: 'ok' };
-    case 'failed':
-      return { text: `${glyphs.bad} failed`, tone: 'bad' };
-    case 'cancelled':
-      return { text: `${glyphs.warn} cancelled`, tone: 'warn' };
-    default:
-      return { text: `${glyphs.info} ${operation.state}`, tone: 'info' };
-  }
-}
-
-function stepNow(operation: OperationView): string {
-  const steps = [...operation.steps, ...operation.verifications];
-  const at = steps.find((step) => step.state === 'failed') ?? steps.find((step) => step.state === 'running');
-  const finished = steps.filter((step) => step.state === 'done' || step.state === 'skipped').length;
-  return at === undefined ? `${finished} of ${steps.length} steps` : `${finished + 1} of ${steps.length}: ${at.title}`;
-}
-
 export const operationColumns: readonly Column<OperationView>[] = [
   {
     key: 'started',
@@ -165,14 +142,14 @@ export const operationColumns: readonly Column<OperationView>[] = [
     by: (row) => operationTitle(row),
   },
   { key: 'state', title: 'State', width: 14, cell: operationState, by: (row) => row.state },
-  { key: 'id', title: 'Id', width: 8, dispensable: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
+  { key: 'id', title: 'Id', width: 8, dropOrder: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
   {
     key: 'took',
     restless: true,
     title: 'Took',
     width: 7,
     align: 'right',
-    dispensable: 2,
+    dropOrder: 2,
     cell: (row, state) => ({ text: formatDuration((row.finishedAt ?? knownUntil(state)) - row.startedAt) }),
     by: (row) => (row.finishedAt ?? Number.MAX_SAFE_INTEGER) - row.startedAt,
   },
@@ -181,7 +158,7 @@ export const operationColumns: readonly Column<OperationView>[] = [
     title: 'By',
     width: 10,
     widthMax: 24,
-    dispensable: 4,
+    dropOrder: 4,
     cell: (row) => ({ text: row.requestedBy }),
     by: (row) => row.requestedBy,
   },
@@ -190,9 +167,9 @@ export const operationColumns: readonly Column<OperationView>[] = [
     title: 'Step',
     width: 16,
     widthMax: 80,
-    dispensable: 3,
+    dropOrder: 3,
     cell: (row) => ({
-      text: row.error === null ? stepNow(row) : row.error.message,
+      text: row.error === null ? currentStep(row) : row.error.message,
       tone: row.error === null ? 'dim' : 'bad',
     }),
   },
@@ -281,7 +258,7 @@ export const backupColumns: readonly Column<MemberRow>[] = [
     title: 'Next in',
     width: 8,
     align: 'right',
-    dispensable: 3,
+    dropOrder: 3,
     cell: (row, state) => {
       const backup = backupOf(row);
       if (backup === null || !isHeard(row, state)) return none;
@@ -294,7 +271,7 @@ export const backupColumns: readonly Column<MemberRow>[] = [
     title: 'Every',
     width: 7,
     align: 'right',
-    dispensable: 4,
+    dropOrder: 4,
     cell: (row) => {
       const backup = backupOf(row);
       return backup === null ? none : { text: formatDuration(backup.everyMs) };
@@ -306,7 +283,7 @@ export const backupColumns: readonly Column<MemberRow>[] = [
     title: 'Kept',
     width: 5,
     align: 'right',
-    dispensable: 5,
+    dropOrder: 5,
     cell: (row) => numberCell(backupOf(row)?.keep),
     by: (row) => backupOf(row)?.keep ?? 0,
   },
@@ -315,7 +292,7 @@ export const backupColumns: readonly Column<MemberRow>[] = [
     title: 'Folder or problem',
     width: 20,
     widthMax: 90,
-    dispensable: 1,
+    dropOrder: 1,
     cell: (row) => {
       const backup = backupOf(row);
       if (backup?.failure != null) return { text: backup.failure.message, tone: 'bad' };
@@ -362,7 +339,7 @@ export const snapshotColumns: readonly Column<SnapshotRow>[] = [
     key: 'origin',
     title: 'Origin',
     width: 9,
-    dispensable: 1,
+    dropOrder: 1,
     cell: (row) => (row.origin === null ? none : { text: row.origin, tone: 'dim' }),
     by: (row) => row.origin ?? '',
   },

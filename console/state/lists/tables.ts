@@ -6,6 +6,7 @@
 import { keepersOf, type MemberRow, membersOf } from '../../../messaging/health/members.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
+import { keyFor } from '../../keys.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import type { ContextRow } from '../clusters.js';
@@ -69,7 +70,7 @@ const events: Table<EventRow> = {
   search: (row) => row.search,
   columns: eventColumns,
   follows: true,
-  empty: () => 'No new event yet. Earlier ones are in History (0).',
+  empty: ({ keymap }) => `No new event yet. Earlier ones are in History (${keyFor(keymap, 'history')}).`,
 };
 
 export const tables = {

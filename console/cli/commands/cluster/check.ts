@@ -3,8 +3,8 @@ import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, setting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
+import { findingLines } from '../../output/operation-lines.js';
 import { defineCommand, defineGroup } from '../command.js';
-import { findingLines } from '../operations/operation-flow.js';
 import { connectionOptions } from '../session.js';
 
 export const checkGroup = defineGroup({

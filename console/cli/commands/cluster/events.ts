@@ -11,10 +11,9 @@ import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schema
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
 import { eventRowOf } from '../../../state/lists/event-row.js';
-import type { Level } from '../../../theme.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, pastTime } from '../../config/setting.js';
-import type { Output, Style } from '../../output/output.js';
+import { type Output, styleOf } from '../../output/output.js';
 import { type CommandContext, defineCommand, usageError } from '../command.js';
 import { type Session, withSession } from '../session.js';
 import { aborted } from '../signals.js';
@@ -196,13 +195,11 @@ function routerOf(event: QuorateEvent): string | undefined {
   }
 }
 
-const styles: Readonly<Record<Level, Style>> = { ok: 'good', info: 'accent', warn: 'warn', bad: 'bad' };
-
 export function eventLine(out: Output, event: QuorateEvent): string {
   const row = eventRowOf(event, Date.now());
   if (out.format === 'name') return row.event.event_id;
   const time = out.isTerminal ? timeOf(row.at) : new Date(row.at).toISOString();
-  return `${out.style('dim', time)}  ${out.style(styles[row.level], fitted(row.type, 22))}  ${fitted(row.source, 12)}  ${row.sentence}`;
+  return `${out.style('dim', time)}  ${out.style(styleOf(row.level), fitted(row.type, 22))}  ${fitted(row.source, 12)}  ${row.sentence}`;
 }
 
 /** Local time, with the day if that is not today. */

@@ -6,10 +6,9 @@ import { gateText } from '../../../../messaging/health/version-reasons.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { cells, wrap } from '../../../presentation/text.js';
-import type { Level } from '../../../theme.js';
 import { glyphs } from '../../../theme.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
-import type { Output, Style } from '../../output/output.js';
+import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -50,8 +49,6 @@ export const statusCommand = defineCommand({
     });
   },
 });
-
-const styles: Readonly<Record<Level, Style>> = { ok: 'good', info: 'accent', warn: 'warn', bad: 'bad' };
 
 function shown(
   out: Output,
@@ -106,14 +103,14 @@ export function healthLines(out: Output, { health, facts }: ClusterView): readon
   const [sentence = '', ...more] = wrap(health.sentence, width);
   const cluster = `cluster ${facts.cluster}`;
   const isOneLine = more.length === 0 && cells(sentence) + cells(cluster) <= width;
-  const head = `${out.style(styles[health.level], glyphs[health.level])} ${out.style('bold', sentence)}`;
+  const head = `${out.style(styleOf(health.level), glyphs[health.level])} ${out.style('bold', sentence)}`;
   const heads = isOneLine
     ? [`${head}  ${out.style('dim', cluster)}`]
     : [head, ...more.map((line) => `  ${out.style('bold', line)}`), `  ${out.style('dim', cluster)}`];
   const reasons = health.reasons.flatMap((reason) => {
     const [first = '', ...rest] = wrap(reason.sentence, width);
     return [
-      `  ${out.style(styles[reason.level], glyphs[reason.level])} ${first}`,
+      `  ${out.style(styleOf(reason.level), glyphs[reason.level])} ${first}`,
       ...rest.map((line) => `    ${line}`),
       ...(reason.remedy === ''
         ? []

@@ -7,8 +7,8 @@ import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionSettings, controllerIdFlag, dataDirectorySetting, setting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
+import { findingLines } from '../../output/operation-lines.js';
 import { defineCommand } from '../command.js';
-import { findingLines } from '../operations/operation-flow.js';
 import { noSuchDirectory } from './reset.js';
 
 const loadTable = () => import('../../../../node/cluster/start/decide-start.js');

@@ -1,8 +1,10 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
+import { planLines } from '../../output/operation-lines.js';
 import { always, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from './confirm-flags.js';
@@ -12,9 +14,7 @@ import {
   isFinished,
   operationArgument,
   operationSettings,
-  planLines,
   refusal,
-  titleOf,
 } from './operation-flow.js';
 import { getOperation } from './operations.js';
 
@@ -87,11 +87,11 @@ export const operationResumeCommand = defineCommand({
       const mayRun = plan.mayRun ? howInWords[plan.how] : 'It cannot continue; nothing was changed.';
       if (given.dryRun) {
         if (out.json) out.printJson(plan);
-        else out.print([...planLines(context, plan), mayRun].join('\n'));
+        else out.print([...planLines(context.out, plan, inTarget(context)), mayRun].join('\n'));
         return plan.mayRun ? 0 : 1;
       }
       if (plan.how !== 'none') {
-        out.note([...planLines(context, plan), mayRun].join('\n'));
+        out.note([...planLines(context.out, plan, inTarget(context)), mayRun].join('\n'));
         if (!plan.mayRun) throw refusal(plan);
         refuseUnconfirmed(given, plan.parameters, plan.confirmation);
         const word = plan.confirmation;

@@ -5,23 +5,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import type {
-  Finding,
-  Impact,
-  OperationPlan,
-  OperationView,
-  StepRecord,
-  WorkflowParameters,
-} from '../../../../messaging/schemas/operations.js';
-import { capital, plural } from '../../../presentation/format.js';
-import { ofName } from '../../../presentation/of-name.js';
-import { entityTexts } from '../../../presentation/restored-entities.js';
-import { cells, wrap } from '../../../presentation/text.js';
+import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { plural } from '../../../presentation/format.js';
+import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
-import type { Output, Style } from '../../output/output.js';
+import { planLines } from '../../output/operation-lines.js';
+import type { Output } from '../../output/output.js';
+import { StepPrinter } from '../../output/step-printer.js';
 import { listSnapshots } from '../cluster/list-snapshots.js';
 import { argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
@@ -85,7 +78,7 @@ export async function runOperation(
       else
         out.print(
           [
-            ...planLines(context, plan, given.list),
+            ...planLines(out, plan, inTarget(context), given.list),
             plan.mayRun
               ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
               : 'It cannot start; nothing was changed.',
@@ -93,7 +86,7 @@ export async function runOperation(
         );
       return plan.mayRun ? 0 : 1;
     }
-    out.note(planLines(context, plan, given.list).join('\n'));
+    out.note(planLines(out, plan, inTarget(context), given.list).join('\n'));
     if (!plan.mayRun) throw refusal(plan);
     refuseUnconfirmed(given, parameters, plan.confirmation);
     const word = plan.confirmation;
@@ -210,149 +203,7 @@ export function isFinished(operation: OperationView): boolean {
   return operation.state === 'done' || operation.state === 'failed' || operation.state === 'cancelled';
 }
 
-/** Progress on stderr: each step when it begins to run and when it has ended. */
-class StepPrinter {
-  readonly #out: Output;
-  readonly #shown = new Map<string, string>();
-  /** Rows of the step that runs, which what comes next is written over. */
-  #openRows = 0;
-
-  constructor(out: Output) {
-    this.#out = out;
-  }
-
-  show(operation: OperationView): void {
-    if (this.#out.json || this.#out.quiet) return;
-    for (const [kind, records] of [
-      ['step', operation.steps],
-      ['check', operation.verifications],
-    ] as const) {
-      for (const record of records) this.#showStep(`${kind}.${record.step}`, record);
-    }
-  }
-
-  /** Leaves the cursor on a line of its own. */
-  end(): void {
-    if (this.#openRows > 0) this.#out.io.stderr.write('\n');
-    this.#openRows = 0;
-  }
-
-  #showStep(key: string, record: StepRecord): void {
-    const { stderr } = this.#out.io;
-    const runs = record.state === 'running';
-    const word = runs ? `${record.state} ${record.detail}` : record.state;
-    if (record.state === 'pending' || this.#shown.get(key) === word) return;
-    // A pipe gets a step when it has ended; a terminal sees it run in the same place.
-    if (runs && stderr.isTTY !== true) return;
-    this.#shown.set(key, word);
-    const lines = stepLines(this.#out, record, stderr.isTTY === true ? (stderr.columns ?? 80) : unbroken);
-    stderr.write(`${this.#overOpenRows()}${lines.join('\n')}${runs ? '' : '\n'}`);
-    this.#openRows = runs ? lines.length : 0;
-  }
-
-  #overOpenRows(): string {
-    if (this.#openRows === 0) return '';
-    return `\r${this.#openRows > 1 ? `\u001b[${this.#openRows - 1}A` : ''}\u001b[J`;
-  }
-}
-
-/** Wider than any line: in a pipe nothing is broken. */
-const unbroken = 10_000;
-
-/** Mark for a state that only newer controllers know. */
-const newerMark = { mark: '○', style: 'accent' } as const;
-
-const stepMarks: Readonly<Record<string, { readonly mark: string; readonly style: Style }>> = {
-  pending: { mark: '·', style: 'dim' },
-  running: { mark: '▸', style: 'accent' },
-  done: { mark: '✔', style: 'good' },
-  failed: { mark: '✖', style: 'bad' },
-  skipped: { mark: '-', style: 'dim' },
-};
-
-/** Where it does not fit into one line of `width`, what it has come to stands below its title. */
-export function stepLines(out: Output, record: StepRecord, width: number): readonly string[] {
-  const { mark, style } = ofName(stepMarks, record.state) ?? newerMark;
-  const took =
-    record.startedAt !== null && record.finishedAt !== null
-      ? `${((record.finishedAt - record.startedAt) / 1000).toFixed(1)} s`
-      : '';
-  const more = [record.detail, took].filter((part) => part !== '').join(', ');
-  const head = `  ${out.style(style, mark)} `;
-  if (more === '') return [`${head}${record.title}`];
-  if (cells(`    ${record.title}  ${more}`) <= width) return [`${head}${record.title}${out.style('dim', `  ${more}`)}`];
-  const [title = '', ...rest] = wrap(record.title, width - 4);
-  return [
-    `${head}${title}`,
-    ...rest.map((line) => `    ${line}`),
-    ...wrap(more, width - 4).map((line) => `    ${out.style('dim', line)}`),
-  ];
-}
-
-const findingMarks: Readonly<Record<string, { readonly mark: string; readonly style: Style }>> = {
-  ok: { mark: '✔', style: 'good' },
-  warn: { mark: '▲', style: 'warn' },
-  fail: { mark: '✖', style: 'bad' },
-};
-
-/** Findings that say the same (because one thing that is missing fails many checks) share a line. */
-export function findingLines(out: Output, findings: readonly Finding[]): readonly string[] {
-  const width = out.wrapWidth - 4;
-  const groups = Map.groupBy(findings, ({ outcome, sentence, remedy }) => JSON.stringify([outcome, sentence, remedy]));
-  return [...groups.values()].flatMap(([first, ...same]) => {
-    if (first === undefined) return [];
-    const { mark, style } = ofName(findingMarks, first.outcome) ?? newerMark;
-    const more = same.length === 0 ? '' : `  (${same.length + 1} checks)`;
-    const [sentence = '', ...rest] = wrap(`${first.sentence}${more}`, width);
-    const remedy = first.outcome === 'ok' || first.remedy === '' ? [] : wrap(first.remedy, width);
-    return [
-      `  ${out.style(style, mark)} ${sentence}`,
-      ...rest.map((line) => `    ${line}`),
-      ...remedy.map((line) => `    ${out.style('dim', line)}`),
-    ];
-  });
-}
-
-/** @param list whether to list the entities that a restore would change */
-export function planLines(context: CommandContext, plan: OperationPlan, list = false): readonly string[] {
-  const { out } = context;
-  return [
-    `${out.style('bold', titleOf(plan))}${inTarget(context)}`,
-    '',
-    'Checks',
-    ...findingLines(out, plan.findings),
-    ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
-    '',
-    'Effect',
-    ...impactLines(plan.before, plan.after),
-    '',
-    'Steps',
-    ...plan.steps.map((step, index) => `  ${index + 1}. ${step.title}`),
-    '',
-  ];
-}
-
-export function impactLines(before: Impact, after: Impact): readonly string[] {
-  const change = (title: string, pick: (impact: Impact) => number): string => {
-    const [was, is] = [pick(before), pick(after)];
-    return `  ${title.padEnd(18)} ${was === is ? was : `${was} → ${is}`}`;
-  };
-  return [
-    change('voters', (impact) => impact.voters),
-    change('healthy voters', (impact) => impact.healthyVoters),
-    change('quorum', (impact) => impact.quorum),
-    change('failures survived', (impact) => impact.failuresSurvived),
-  ];
-}
-
-/** Controllers say what an operation does. Older ones do not, so there is a phrase made from its parameters too. */
-type Described = Pick<OperationView, 'parameters' | 'title' | 'outcome'>;
-
-export function titleOf(operation: Described): string {
-  return capital(operationTitle(operation));
-}
-
-function doneSentence(operation: Described): string {
+function doneSentence(operation: OperationView): string {
   return operation.outcome ?? `${titleOf(operation)}: done`;
 }
 

@@ -3,24 +3,17 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { formatDuration, formatTime } from '../../../presentation/format.js';
-import { ofName } from '../../../presentation/of-name.js';
+import { levelOfOperation, titleOf } from '../../../presentation/operation.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { integer } from '../../config/setting.js';
-import type { Output, Style } from '../../output/output.js';
+import { operationLines } from '../../output/operation-lines.js';
+import { type Output, styleOf } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
 import { type Command, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
-import {
-  findingLines,
-  followOperation,
-  impactLines,
-  isFinished,
-  operationArgument,
-  stepLines,
-  titleOf,
-} from './operation-flow.js';
+import { followOperation, isFinished, operationArgument } from './operation-flow.js';
 
 export const operationsCommand = defineCommand({
   path: ['operations'],
@@ -113,14 +106,6 @@ export async function getOperation(client: ApiClient, id: string): Promise<Opera
   }
 }
 
-const stateStyles: Readonly<Record<string, Style>> = {
-  running: 'accent',
-  'rolling-back': 'warn',
-  done: 'good',
-  failed: 'bad',
-  cancelled: 'dim',
-};
-
 function columns(out: Output): readonly Column<OperationView>[] {
   return [
     {
@@ -134,7 +119,7 @@ function columns(out: Output): readonly Column<OperationView>[] {
     {
       title: 'STATE',
       value: (row) => row.state,
-      paint: (row, text) => out.style(ofName(stateStyles, row.state) ?? 'accent', text),
+      paint: (row, text) => out.style(styleOf(levelOfOperation(row)), text),
     },
     { title: 'TOOK', value: tookOf, align: 'right', dropOrder: 3 },
     { title: 'BY', value: (row) => row.requestedBy, widthMin: 6, dropOrder: 1 },
@@ -146,47 +131,4 @@ function tookOf(operation: OperationView): string {
   return isFinished(operation) && operation.finishedAt !== null
     ? formatDuration(operation.finishedAt - operation.startedAt)
     : '-';
-}
-
-/** The operation's history: who requested, cancelled and resumed it, from where, and when. */
-function trailOf(operation: OperationView): readonly string[] {
-  const { id, requestedBy, origin = null, startedAt, runner, cancellation, resumptions = [] } = operation;
-  const from = (place: string | null) => (place === null ? '' : ` from ${place}`);
-  return [
-    `${id}, requested by ${requestedBy}${from(origin)} at ${formatTime(startedAt)}, run by ${runner}`,
-    ...resumptions.map(
-      ({ by, origin: place, at, how, after }) =>
-        `resumed (${how}) by ${by}${from(place)} at ${formatTime(at)}, after: ${after?.message ?? 'it was cancelled'}`,
-    ),
-    ...(cancellation === undefined
-      ? []
-      : [`cancelled by ${cancellation.by}${from(cancellation.origin)} at ${formatTime(cancellation.at)}`]),
-  ];
-}
-
-function operationLines(out: Output, operation: OperationView): readonly string[] {
-  const { error } = operation;
-  return [
-    `${out.style('bold', titleOf(operation))}  ${out.style(ofName(stateStyles, operation.state) ?? 'accent', operation.state)}`,
-    ...trailOf(operation).map((line) => out.style('dim', line)),
-    '',
-    'Checks',
-    ...findingLines(out, operation.findings),
-    '',
-    'Effect',
-    ...impactLines(operation.before, operation.after),
-    '',
-    'Steps',
-    ...operation.steps.flatMap((step) => stepLines(out, step, out.wrapWidth)),
-    ...(operation.verifications.length === 0
-      ? []
-      : ['', 'Verified', ...operation.verifications.flatMap((step) => stepLines(out, step, out.wrapWidth))]),
-    ...(error === null
-      ? []
-      : [
-          '',
-          `${out.style('bad', 'error:')} ${error.message} ${out.style('dim', `(${error.code})`)}`,
-          `  ${error.remedy}`,
-        ]),
-  ];
 }

@@ -1,0 +1,102 @@
+/** Lays out plans and operations for the command line. What they say comes from presentation/operation.ts. */
+import type {
+  Finding,
+  Impact,
+  OperationPlan,
+  OperationView,
+  StepRecord,
+} from '../../../messaging/schemas/operations.js';
+import {
+  impactRows,
+  levelOfOperation,
+  shownFindings,
+  shownStep,
+  titleOf,
+  trailOf,
+} from '../../presentation/operation.js';
+import { entityTexts } from '../../presentation/restored-entities.js';
+import { cells, wrap } from '../../presentation/text.js';
+import { glyphs } from '../../theme.js';
+import { type Output, styleOf } from './output.js';
+
+/** The command line marks what has succeeded with a tick, here and in all its other messages. */
+const tick = '✔';
+
+export function findingLines(out: Output, findings: readonly Finding[]): readonly string[] {
+  const width = out.wrapWidth - 4;
+  return shownFindings(findings).flatMap(({ level, sentence, remedy }) => {
+    const [first = '', ...rest] = wrap(sentence, width);
+    return [
+      `  ${out.style(styleOf(level), level === 'ok' ? tick : glyphs[level])} ${first}`,
+      ...rest.map((line) => `    ${line}`),
+      ...(remedy === '' ? [] : wrap(remedy, width)).map((line) => `    ${out.style('dim', line)}`),
+    ];
+  });
+}
+
+export function impactLines(before: Impact, after: Impact): readonly string[] {
+  return impactRows(before, after).map(
+    (row) => `  ${row.name.padEnd(18)} ${row.before === row.after ? row.before : `${row.before} → ${row.after}`}`,
+  );
+}
+
+/** If a step does not fit into one line of `width`, its result is shown below its title. */
+export function stepLines(out: Output, record: StepRecord, width: number): readonly string[] {
+  const { tone, glyph, took } = shownStep(record, null);
+  const more = [record.detail, took].filter((part) => part !== '').join(', ');
+  const head = `  ${out.style(styleOf(tone), tone === 'ok' ? tick : glyph)} `;
+  if (more === '') return [`${head}${record.title}`];
+  if (cells(`    ${record.title}  ${more}`) <= width) return [`${head}${record.title}${out.style('dim', `  ${more}`)}`];
+  const [title = '', ...rest] = wrap(record.title, width - 4);
+  return [
+    `${head}${title}`,
+    ...rest.map((line) => `    ${line}`),
+    ...wrap(more, width - 4).map((line) => `    ${out.style('dim', line)}`),
+  ];
+}
+
+/**
+ * @param where names the cluster, after the title
+ * @param list whether to list the entities that a restore would change
+ */
+export function planLines(out: Output, plan: OperationPlan, where: string, list = false): readonly string[] {
+  return [
+    `${out.style('bold', titleOf(plan))}${where}`,
+    '',
+    'Checks',
+    ...findingLines(out, plan.findings),
+    ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
+    '',
+    'Effect',
+    ...impactLines(plan.before, plan.after),
+    '',
+    'Steps',
+    ...plan.steps.map((step, index) => `  ${index + 1}. ${step.title}`),
+    '',
+  ];
+}
+
+export function operationLines(out: Output, operation: OperationView): readonly string[] {
+  const { error, steps, verifications } = operation;
+  const stepsOf = (title: string, records: readonly StepRecord[]): readonly string[] =>
+    records.length === 0 ? [] : ['', title, ...records.flatMap((step) => stepLines(out, step, out.wrapWidth))];
+  return [
+    `${out.style('bold', titleOf(operation))}  ${out.style(styleOf(levelOfOperation(operation)), operation.state)}`,
+    ...trailOf(operation).map(({ text }) => out.style('dim', text)),
+    '',
+    'Checks',
+    ...findingLines(out, operation.findings),
+    '',
+    'Effect',
+    ...impactLines(operation.before, operation.after),
+    ...stepsOf('Steps', steps),
+    ...stepsOf('Verified', verifications),
+    ...(error === null
+      ? []
+      : [
+          '',
+          `${out.style('bad', 'error:')} ${error.message} ${out.style('dim', `(${error.code})`)}`,
+          `  ${error.remedy}`,
+        ]),
+  ];
+}

@@ -1,0 +1,162 @@
+/**
+ * What the command line and the console say about an operation: its findings, impact, steps and history. Both only lay these out.
+ * A state or an outcome that only a newer version knows is shown as neutral. Pure.
+ */
+import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
+import { glyphs, type Level } from '../theme.js';
+import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
+import { ofName } from './of-name.js';
+import { operationTitle } from './workflow-names.js';
+
+/** A level, or `dim` for what needs no attention. */
+export type Emphasis = Level | 'dim';
+
+export interface Remark {
+  readonly text: string;
+  readonly tone: Emphasis;
+}
+
+export function titleOf(operation: Pick<OperationView, 'parameters' | 'title'>): string {
+  return capital(operationTitle(operation));
+}
+
+const stateLevels: Readonly<Record<string, Level>> = {
+  'rolling-back': 'warn',
+  done: 'ok',
+  failed: 'bad',
+  cancelled: 'warn',
+};
+
+export function levelOfOperation({ state }: OperationView): Level {
+  return ofName(stateLevels, state) ?? 'info';
+}
+
+/** The state with its glyph, e.g. `● done`. */
+export function operationState(operation: OperationView): Remark {
+  const tone = levelOfOperation(operation);
+  return { text: `${glyphs[tone]} ${operation.state === 'rolling-back' ? 'rolling back' : operation.state}`, tone };
+}
+
+/** The step that runs or has failed, with its number. */
+export function currentStep(operation: OperationView): string {
+  const steps = [...operation.steps, ...operation.verifications];
+  const at = steps.find((step) => step.state === 'failed') ?? steps.find((step) => step.state === 'running');
+  const finished = steps.filter((step) => step.state === 'done' || step.state === 'skipped').length;
+  return at === undefined ? `${finished} of ${steps.length} steps` : `${finished + 1} of ${steps.length}: ${at.title}`;
+}
+
+export interface ShownFinding {
+  readonly outcome: Finding['outcome'];
+  readonly level: Level;
+  readonly sentence: string;
+  /** Empty if there is nothing to do. */
+  readonly remedy: string;
+}
+
+const outcomeLevels: Readonly<Record<string, Level>> = { ok: 'ok', warn: 'warn', fail: 'bad' };
+
+/** Findings that say the same are shown once, because one missing controller fails many checks. */
+export function shownFindings(findings: readonly Finding[]): readonly ShownFinding[] {
+  const groups = Map.groupBy(findings, ({ outcome, sentence, remedy }) => JSON.stringify([outcome, sentence, remedy]));
+  return [...groups.values()].flatMap(([first, ...same]) => {
+    if (first === undefined) return [];
+    const { outcome } = first;
+    const sentence = same.length === 0 ? first.sentence : `${first.sentence}  (${same.length + 1} checks)`;
+    return [
+      {
+        outcome,
+        level: ofName(outcomeLevels, outcome) ?? 'info',
+        sentence,
+        remedy: outcome === 'ok' ? '' : first.remedy,
+      },
+    ];
+  });
+}
+
+export function verdictOf(findings: readonly Finding[]): Remark {
+  const count = (outcome: string): number => findings.filter((finding) => finding.outcome === outcome).length;
+  const unknown = findings.length - count('ok') - count('warn') - count('fail');
+  if (count('fail') > 0) return { text: `${count('fail')} failed`, tone: 'bad' };
+  if (count('warn') > 0) return { text: `passed, ${plural(count('warn'), 'warning')}`, tone: 'warn' };
+  if (unknown > 0) return { text: `passed, ${unknown} not understood by this version`, tone: 'info' };
+  return { text: `all ${formatCount(findings.length)} passed`, tone: 'ok' };
+}
+
+export interface ImpactRow {
+  readonly name: string;
+  readonly before: number;
+  readonly after: number;
+  /** Null unless the row says how safe the cluster is, and changes. */
+  readonly trend: 'better' | 'worse' | null;
+}
+
+export function impactRows(before: Impact, after: Impact): readonly ImpactRow[] {
+  const row = (name: string, key: keyof Impact): ImpactRow => ({
+    name,
+    before: before[key],
+    after: after[key],
+    trend: null,
+  });
+  const survived = row('failures survived', 'failuresSurvived');
+  const trend = survived.after === survived.before ? null : survived.after > survived.before ? 'better' : 'worse';
+  return [
+    row('voters', 'voters'),
+    row('healthy voters', 'healthyVoters'),
+    row('quorum', 'quorum'),
+    { ...survived, trend },
+  ];
+}
+
+const stepTones: Readonly<Record<string, Emphasis>> = { pending: 'dim', done: 'ok', failed: 'bad', skipped: 'dim' };
+const stepGlyphs: Readonly<Record<string, string>> = { pending: '·', running: '▸' };
+
+export interface ShownStep {
+  readonly tone: Emphasis;
+  readonly glyph: string;
+  /** Empty if the step has not begun. */
+  readonly took: string;
+}
+
+/** `now`: the time up to which a running step is counted; null if only finished steps show a duration. */
+export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
+  const tone = ofName(stepTones, state) ?? 'info';
+  const until = finishedAt ?? (state === 'running' ? now : null);
+  return {
+    tone,
+    glyph: ofName(stepGlyphs, state) ?? glyphs[tone === 'dim' ? 'info' : tone],
+    took: startedAt === null || until === null ? '' : formatDuration(until - startedAt),
+  };
+}
+
+export interface TrailEntry {
+  readonly text: string;
+  /** Null for the request itself. */
+  readonly level: Level | null;
+}
+
+const resumedWords: Readonly<Record<string, string>> = {
+  anew: 'from the beginning',
+  forward: 'from the failed step',
+  back: 'to finish undoing its steps',
+};
+
+/** The operation's history: who requested, cancelled and resumed it, from where and when. */
+export function trailOf(operation: OperationView): readonly TrailEntry[] {
+  const { requestedBy, origin, startedAt, runner, id, cancellation, resumptions = [] } = operation;
+  const trail: TrailEntry[] = [
+    { text: `requested ${byWhom(requestedBy, origin, startedAt)}, run by ${runner}, id ${id}`, level: null },
+  ];
+  for (const { by, origin: from, at, how, after } of resumptions) {
+    if (after !== null) trail.push({ text: `failed: ${after.message}`, level: 'bad' });
+    trail.push({ text: `resumed ${byWhom(by, from, at)}: ${ofName(resumedWords, how) ?? how}`, level: 'info' });
+  }
+  if (cancellation !== undefined) {
+    const { by, origin: from, at } = cancellation;
+    trail.push({ text: `cancelled ${byWhom(by, from, at)}: its steps are undone`, level: 'warn' });
+  }
+  return trail;
+}
+
+function byWhom(name: string, origin: string | null | undefined, at: number): string {
+  return `by ${name}${origin == null ? '' : ` from ${origin}`} at ${formatTime(at)}`;
+}
