@@ -1,51 +1,37 @@
-/** The dialog for changing one entity: the differences field by field, and the leader's answer. */
-import { Box } from 'ink';
 import { entityYaml, type FieldChange, fieldChanges } from '../presentation/entity-document.js';
 import { formatAge, plural } from '../presentation/format.js';
 import { textLines } from '../presentation/yaml.js';
 import { confirmationOf } from '../state/actions/change.js';
-import { barredBy } from '../state/actions/offers.js';
-import { keyHere } from '../state/input/keys.js';
-import { bodyRows } from '../state/layout.js';
 import type { ChangeOverlay } from '../state/overlays.js';
-import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
-import { confirmationSpans } from './components/confirmation.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
 import { headingSpans } from './components/heading.js';
-import { Line, type Spans } from './components/line.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
-import { keyLine, sentenceLines, TextScreen } from './text.js';
+import { keyLine, sentenceLines } from './text.js';
 
-export function Change({ state, dialog }: { readonly state: State; readonly dialog: ChangeOverlay }) {
-  const width = state.size.columns;
-  const prompt = promptSpans(state, dialog);
-  const height = bodyRows(state) - (prompt === null ? 0 : 2);
+export function Change({ dialog, target }: { readonly dialog: ChangeOverlay; readonly target: Target }) {
+  const viewport = useViewport();
   return (
-    <Box flexDirection="column">
-      <TextScreen state={state} lines={changeLines(state, dialog)} top={dialog.top} height={height} />
-      {prompt === null ? null : (
-        <>
-          <Line spans={[{ text: '─'.repeat(width), tone: 'rule' }]} width={width} />
-          <Line spans={prompt} width={width} />
-        </>
-      )}
-    </Box>
+    <Dialog lines={changeLines(viewport, dialog)} top={dialog.top} prompt={promptSpans(viewport, target, dialog)} />
   );
 }
 
 const purposes = { create: 'create it', update: 'change it', delete: 'delete it' } as const;
 
-function promptSpans(state: State, dialog: ChangeOverlay): Spans | null {
+function promptSpans(viewport: Viewport, target: Target, dialog: ChangeOverlay): Spans | null {
   if (dialog.phase.step !== 'shown') return null;
-  const barred = barredBy(state);
+  const { barred } = target;
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(state, confirmationOf(dialog), purposes[dialog.aim], dialog.input);
+  return confirmationSpans(viewport, target, confirmationOf(dialog), purposes[dialog.aim], dialog.input);
 }
 
 const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const;
 
-function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
-  const width = state.size.columns;
+function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[] {
+  const { width } = viewport;
   const { phase, base } = dialog;
   const what = `${titles[dialog.aim]} ${dialog.entityKind} ${confirmationOf(dialog)}`.trimEnd();
   const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
@@ -56,7 +42,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
       return [
         title([{ text: 'this cannot be saved', tone: 'bad' }]),
         ...errorLines(phase.error, width),
-        keyLine(keyHere(state, 'edit'), 'open the editor again; your text is kept'),
+        keyLine(viewport.keyOf('edit'), 'open the editor again; your text is kept'),
       ];
     case 'reading':
       return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
@@ -72,7 +58,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
       ];
     case 'writing':
       return [
-        title([{ text: `saving it on the leader, ${formatAge(state.now - phase.since)}`, tone: 'info' }]),
+        title([{ text: `saving it on the leader, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
         ...fieldLinesOf(dialog, width),
       ];
     case 'refused':
@@ -85,7 +71,7 @@ function changeLines(state: State, dialog: ChangeOverlay): readonly Spans[] {
         ]),
         ...errorLines(phase.error, width),
         keyLine(
-          keyHere(state, 'again'),
+          viewport.keyOf('again'),
           phase.requestId !== null
             ? 'send the same request again: it is saved only once'
             : base === null

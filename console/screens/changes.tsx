@@ -1,33 +1,29 @@
-/** One past change of the model in detail, and the dialog that undoes it. */
-import { Box } from 'ink';
 import { formatPosition } from '../../messaging/position.js';
 import type { PastChange, UndoObstacle, UndoPlan } from '../../messaging/schemas/changes.js';
-import { keyFor } from '../keys.js';
 import { formatAge, formatCount, formatTime } from '../presentation/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../presentation/past-changes.js';
-import { barredBy } from '../state/actions/offers.js';
 import { mayOverwrite, mayTypeUndo } from '../state/actions/undo.js';
-import { bodyRows } from '../state/layout.js';
 import type { UndoOverlay } from '../state/overlays.js';
-import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { changeOfField } from './change.js';
-import { confirmationSpans } from './components/confirmation.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
 import { headingSpans } from './components/heading.js';
-import { Line, type Spans } from './components/line.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
 import { type Field, fieldLines, keyLine, sentenceLines, TextScreen } from './text.js';
 
-export function PastChangeScreen({ state, change }: { readonly state: State; readonly change: PastChange }) {
-  return <TextScreen state={state} lines={pastChangeLines(state, change)} />;
+export function PastChangeScreen({ change }: { readonly change: PastChange }) {
+  return <TextScreen lines={pastChangeLines(useViewport(), change)} />;
 }
 
-export function pastChangeLines(state: State, change: PastChange): readonly Spans[] {
-  const width = state.size.columns;
+export function pastChangeLines(viewport: Viewport, change: PastChange): readonly Spans[] {
+  const { width } = viewport;
   const { position, by, at, requestId, entity } = change;
   const about: readonly Field[] = [
     { name: 'By', value: by },
-    { name: 'At', value: `${formatTime(at)}, ${formatAge(Math.max(0, state.now - at))} ago` },
+    { name: 'At', value: `${formatTime(at)}, ${formatAge(Math.max(0, viewport.now - at))} ago` },
     { name: 'Request', value: requestId },
   ];
   const isOne = change.counts.reduce((sum, { count }) => sum + count, 0) === 1;
@@ -42,7 +38,7 @@ export function pastChangeLines(state: State, change: PastChange): readonly Span
     ...fieldLines(about, width),
     ...details,
     [],
-    keyLine(keyFor(state.keymap, 'undo'), 'undo it, after a preview'),
+    keyLine(viewport.keyOf('undo'), 'undo it, after a preview'),
   ];
 }
 
@@ -54,31 +50,20 @@ function changeTitle(change: PastChange): string {
     : `${type} ${entity.kind} ${entity.name}`;
 }
 
-export function Undo({ state, dialog }: { readonly state: State; readonly dialog: UndoOverlay }) {
-  const width = state.size.columns;
-  const prompt = mayTypeUndo(dialog) ? promptSpans(state, dialog) : null;
-  const height = bodyRows(state) - (prompt === null ? 0 : 2);
-  return (
-    <Box flexDirection="column">
-      <TextScreen state={state} lines={undoLines(state, dialog)} top={dialog.top} height={height} />
-      {prompt === null ? null : (
-        <>
-          <Line spans={[{ text: '─'.repeat(width), tone: 'rule' }]} width={width} />
-          <Line spans={prompt} width={width} />
-        </>
-      )}
-    </Box>
-  );
+export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonly target: Target }) {
+  const viewport = useViewport();
+  const prompt = mayTypeUndo(dialog) ? promptSpans(viewport, target, dialog) : null;
+  return <Dialog lines={undoLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
 }
 
-function promptSpans(state: State, { input }: UndoOverlay): Spans {
-  const barred = barredBy(state);
+function promptSpans(viewport: Viewport, target: Target, { input }: UndoOverlay): Spans {
+  const { barred } = target;
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(state, state.cluster, 'undo it', input);
+  return confirmationSpans(viewport, target, target.cluster, 'undo it', input);
 }
 
-function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
-  const width = state.size.columns;
+function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
+  const { width } = viewport;
   const { phase, change } = dialog;
   const title = (info: Spans): Spans => headingSpans({ title: `Undo ${change}`, info, width });
   switch (phase.step) {
@@ -92,12 +77,12 @@ function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
             tone: phase.plan.mayRun ? 'dim' : 'bad',
           },
         ]),
-        ...planLines(state, phase.plan, mayOverwrite(dialog)),
+        ...planLines(viewport, phase.plan, mayOverwrite(dialog)),
       ];
     case 'undoing':
       return [
-        title([{ text: `the leader undoes it, ${formatAge(state.now - phase.since)}`, tone: 'info' }]),
-        ...planLines(state, phase.plan),
+        title([{ text: `the leader undoes it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+        ...planLines(viewport, phase.plan),
       ];
     case 'refused':
       return [
@@ -109,7 +94,7 @@ function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
         ]),
         ...errorLines(phase.error, width),
         keyLine(
-          keyFor(state.keymap, 'again'),
+          viewport.keyOf('again'),
           phase.retry === null ? 'ask again' : 'send the same request again: it runs only once',
         ),
       ];
@@ -119,19 +104,17 @@ function undoLines(state: State, dialog: UndoOverlay): readonly Spans[] {
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
 
 function planLines(
-  state: State,
+  viewport: Viewport,
   { change, counts, steps, obstacles }: UndoPlan,
   overwritable = false,
 ): readonly Spans[] {
-  const width = state.size.columns;
+  const { width } = viewport;
   const total = counts.reduce((sum, { count }) => sum + count, 0);
   return [
     ...sentenceLines(' ', `${changeText(change)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
     [],
     ...obstacles.flatMap((each) => obstacleLines(each, width)),
-    ...(overwritable
-      ? [keyLine(keyFor(state.keymap, 'overwrite'), 'undo it anyway: only the fields below change'), []]
-      : []),
+    ...(overwritable ? [keyLine(viewport.keyOf('overwrite'), 'undo it anyway: only the fields below change'), []] : []),
     ...(steps.length === 0 && obstacles.length === 0
       ? sentenceLines(glyphs.ok, 'Nothing would change: the entities already have their earlier values.', width, 'ok')
       : []),

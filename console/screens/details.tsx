@@ -11,17 +11,14 @@ import { textLines, yamlLines } from '../presentation/yaml.js';
 import { type Mend, mendsOf } from '../state/actions/quick-fixes.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
 import { memberState, newestChange, routerBehind, routerState, routerSync } from '../state/lists/columns.js';
-import type { EventRow, State } from '../state/state.js';
+import type { EntityData, EventRow, Facts, RouterData, SnapshotData, State } from '../state/state.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import { justify, type Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { section } from './member.js';
 import { ageSpans, mendSpans } from './overview.js';
 import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
-
-interface ScreenProps {
-  readonly state: State;
-}
 
 export function errorLines(error: WireError | null, width: number): readonly Spans[] {
   if (error === null) return [];
@@ -32,26 +29,35 @@ export function errorLines(error: WireError | null, width: number): readonly Spa
   ];
 }
 
-export function Router({ state, router }: ScreenProps & { readonly router: string }) {
-  const view = state.routers.views.find((each) => each.id === router);
-  const gone = `Router ${router} is no longer in the list of routers.`;
-  const lines =
-    view === undefined ? sentenceLines(glyphs.warn, gone, state.size.columns, 'warn') : routerLines(state, view);
-  return <TextScreen state={state} lines={lines} />;
+interface RouterProps {
+  readonly facts: Facts;
+  readonly routers: RouterData;
+  readonly router: string;
 }
 
-export function routerLines(state: State, view: RouterView): readonly Spans[] {
-  const width = state.size.columns;
-  const { readAt, error } = state.routers;
+export function Router({ facts, routers, router }: RouterProps) {
+  const viewport = useViewport();
+  const view = routers.views.find((each) => each.id === router);
+  const gone = `Router ${router} is no longer in the list of routers.`;
+  const lines =
+    view === undefined
+      ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn')
+      : routerLines(viewport, facts, routers, view);
+  return <TextScreen lines={lines} />;
+}
+
+export function routerLines(viewport: Viewport, facts: Facts, routers: RouterData, view: RouterView): readonly Spans[] {
+  const { width } = viewport;
+  const { readAt, error } = routers;
   const { text, tone } = routerState(view);
-  const age = readAt === null ? [] : ageSpans(state, readAt, error?.message ?? null);
+  const age = readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null);
   return [
     headingSpans({ title: view.id, info: [{ text, tone }, ...age], width }),
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(view, width) : []),
-    ...fieldLines(routerFields(state, view), width),
+    ...fieldLines(routerFields(facts, routers, view), width),
     [],
-    ...section('Controllers announced to routers', width, fieldLines(toldOf(state), width)),
+    ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
     ...section('Counted since it started', width, counterLines(view.counters, 'router', width)),
   ];
 }
@@ -74,13 +80,13 @@ function troubleLines(view: RouterView, width: number): readonly Spans[] {
 }
 
 /** The controllers that routers are told about: the leader's members with their addresses. */
-function toldOf(state: State): readonly Field[] {
-  const leader = leaderOf(state)?.record;
+function toldOf(facts: Facts): readonly Field[] {
+  const leader = leaderOf(facts)?.record;
   if (leader === undefined) return [{ name: '-', value: 'no leader is heard', tone: 'warn' }];
-  const rows = new Map(membersOf(state).map((row) => [row.id, row]));
+  const rows = new Map(membersOf(facts).map((row) => [row.id, row]));
   return leader.status.members.map(({ id, addresses }): Field => {
     const row = rows.get(id);
-    const said = row === undefined ? null : memberState(row, state.connection.up);
+    const said = row === undefined ? null : memberState(row, facts.connection.up);
     return {
       name: id,
       value: `${addresses.join(', ')}${said === null ? '' : `  ${said.text}`}`,
@@ -89,10 +95,10 @@ function toldOf(state: State): readonly Field[] {
   });
 }
 
-function routerFields(state: State, view: RouterView): readonly Field[] {
-  const behind = routerBehind(view, newestChange(state));
+function routerFields(facts: Facts, routers: RouterData, view: RouterView): readonly Field[] {
+  const behind = routerBehind(view, newestChange(facts));
   const { position } = view;
-  const since = view.lastContactMs + Math.max(0, state.now - (state.routers.readAt ?? state.now));
+  const since = view.lastContactMs + Math.max(0, facts.now - (routers.readAt ?? facts.now));
   return [
     { name: 'Model', value: routerSync(view).text, tone: routerSync(view).tone },
     {
@@ -115,34 +121,41 @@ function routerFields(state: State, view: RouterView): readonly Field[] {
   ];
 }
 
-export function entityLines(state: State, entity: Entity): readonly Spans[] {
-  const width = state.size.columns;
+export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[] {
+  const { width } = viewport;
   return [headingSpans({ title: `${entity.kind} ${entity.name}`, width }), ...textLines(entityYaml(entity), width)];
 }
 
-export function EntityScreen({ state, kind, id }: ScreenProps & { readonly kind: string; readonly id: string }) {
-  const width = state.size.columns;
-  const { found: entity, error: entityError, readAt } = state.entity;
+export function EntityScreen({
+  data,
+  kind,
+  id,
+}: {
+  readonly data: EntityData;
+  readonly kind: string;
+  readonly id: string;
+}) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const { found: entity, error: entityError, readAt } = data;
   const problem = errorLines(entityError, width);
   if (entity === null || entity.entity.id !== id || entity.entity.kind !== kind) {
-    return (
-      <TextScreen state={state} lines={problem.length > 0 ? problem : [[{ text: ' Reading ...', tone: 'dim' }]]} />
-    );
+    return <TextScreen lines={problem.length > 0 ? problem : [[{ text: ' Reading ...', tone: 'dim' }]]} />;
   }
   const info: Spans = [
     { text: `at ${formatPosition(entity.position)}`, tone: 'dim' },
-    ...ageSpans(state, readAt ?? state.now, entityError?.message ?? null),
+    ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
   ];
   const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });
-  return <TextScreen state={state} lines={[title, ...problem, ...textLines(entityYaml(entity.entity), width)]} />;
+  return <TextScreen lines={[title, ...problem, ...textLines(entityYaml(entity.entity), width)]} />;
 }
 
-export function EventScreen({ state, row }: ScreenProps & { readonly row: EventRow }) {
-  return <TextScreen state={state} lines={eventLines(state, row)} />;
+export function EventScreen({ row }: { readonly row: EventRow }) {
+  return <TextScreen lines={eventLines(useViewport(), row)} />;
 }
 
-export function eventLines(state: State, row: EventRow): readonly Spans[] {
-  const width = state.size.columns;
+export function eventLines(viewport: Viewport, row: EventRow): readonly Spans[] {
+  const { width } = viewport;
   const info: Spans = [
     {
       text: `${glyphs[row.level]} ${levelWords[row.level]}  ${formatTime(row.at)}`,
@@ -154,16 +167,17 @@ export function eventLines(state: State, row: EventRow): readonly Spans[] {
 }
 
 /** The details of a snapshot on a controller. */
-export function SnapshotScreen({ state, id }: ScreenProps & { readonly id: string }) {
-  const row = snapshotRows(state).find((each) => each.id === id);
+export function SnapshotScreen({ snapshots, id }: { readonly snapshots: SnapshotData; readonly id: string }) {
+  const viewport = useViewport();
+  const row = snapshotRows({ snapshots }).find((each) => each.id === id);
   const gone = `${id} is no longer there.`;
   const lines =
-    row === undefined ? sentenceLines(glyphs.warn, gone, state.size.columns, 'warn') : snapshotLines(state, row);
-  return <TextScreen state={state} lines={lines} />;
+    row === undefined ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn') : snapshotLines(viewport, row);
+  return <TextScreen lines={lines} />;
 }
 
-export function snapshotLines(state: State, row: SnapshotRow): readonly Spans[] {
-  const width = state.size.columns;
+export function snapshotLines(viewport: Viewport, row: SnapshotRow): readonly Spans[] {
+  const { width } = viewport;
   const fields: readonly Field[] = [
     { name: 'On controller', value: row.node },
     { name: 'File', value: row.path },
@@ -173,21 +187,18 @@ export function snapshotLines(state: State, row: SnapshotRow): readonly Spans[] 
     { name: 'Origin', value: row.origin ?? 'unknown' },
     ...(row.problem === null ? [] : [{ name: 'Problem', value: row.problem, tone: 'bad' as const }]),
   ];
-  const keys = keyLine(keyFor(state.keymap, 'actions'), 'verify or restore it');
+  const keys = keyLine(viewport.keyOf('actions'), 'verify or restore it');
   return [headingSpans({ title: row.name, width }), ...fieldLines(fields, width), [], keys];
 }
 
-export function Attention({ state }: ScreenProps) {
+export function Attention({ state }: { readonly state: State }) {
   const width = state.size.columns;
   const mends = mendsOf(state);
   const count =
     mends.length === 0 ? 'no problems' : `${mends.length}, worst first; ${keyFor(state.keymap, 'mend')} shows fixes`;
   const lines = mends.flatMap((mend): readonly Spans[] => mendLines(state, mend, width));
   return (
-    <TextScreen
-      state={state}
-      lines={[headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width }), ...lines]}
-    />
+    <TextScreen lines={[headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width }), ...lines]} />
   );
 }
 

@@ -6,27 +6,28 @@ import { formatClock, formatTime } from '../presentation/format.js';
 import { wrap } from '../presentation/text.js';
 import { yamlLines } from '../presentation/yaml.js';
 import { historyRows } from '../state/data/history.js';
-import type { EventRow, HistoryRow, IncidentRow, State } from '../state/state.js';
+import type { EventRow, HistoryData, HistoryRow, IncidentRow } from '../state/state.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { section } from './member.js';
 import { type Field, fieldLines, sentenceLines, TextScreen } from './text.js';
 
-export function Moment({ state, row }: { readonly state: State; readonly row: HistoryRow }) {
-  return <TextScreen state={state} lines={historyLines(state, row)} />;
+export function Moment({ history, row }: { readonly history: HistoryData; readonly row: HistoryRow }) {
+  return <TextScreen lines={historyLines(useViewport(), history, row)} />;
 }
 
-export function historyLines(state: State, row: HistoryRow): readonly Spans[] {
-  return 'incident' in row ? incidentLines(state, row) : eventLines(state, row);
+export function historyLines(viewport: Viewport, history: HistoryData, row: HistoryRow): readonly Spans[] {
+  return 'incident' in row ? incidentLines(viewport, history, row) : eventLines(viewport, history, row);
 }
 
 /** Events shown before and after one. */
 const aroundCount = 5;
 
-function eventLines(state: State, row: EventRow): readonly Spans[] {
-  const width = state.size.columns;
-  const events = eventsOf(state);
+function eventLines(viewport: Viewport, history: HistoryData, row: EventRow): readonly Spans[] {
+  const { width } = viewport;
+  const events = eventsOf(history);
   const at = events.findIndex(({ key }) => key === row.key);
   const around = at === -1 ? [row] : events.slice(Math.max(0, at - aroundCount), at + aroundCount + 1);
   return [
@@ -42,12 +43,16 @@ function eventLines(state: State, row: EventRow): readonly Spans[] {
 const aroundMs = 60_000;
 const aroundMax = 200;
 
-function incidentLines(state: State, { incident, level, type, ...row }: IncidentRow): readonly Spans[] {
-  const width = state.size.columns;
+function incidentLines(
+  viewport: Viewport,
+  history: HistoryData,
+  { incident, level, type, ...row }: IncidentRow,
+): readonly Spans[] {
+  const { width } = viewport;
   const { title, cause, startedAt, endedAt } = incident;
   const from = startedAt - aroundMs;
   const to = (endedAt ?? row.at) + aroundMs;
-  const around = eventsOf(state).filter(({ at }) => at >= from && at <= to);
+  const around = eventsOf(history).filter(({ at }) => at >= from && at <= to);
   const own = new Set(incident.events.map(eventKeyOf));
   const happened = around.filter(({ key }) => own.has(key));
   const fields: readonly Field[] = [
@@ -77,8 +82,8 @@ const infoOf = ({ level }: Pick<HistoryRow, 'level'>, text: string): Spans => [
 ];
 
 /** All events that are known, oldest first. */
-function eventsOf(state: State): readonly EventRow[] {
-  return historyRows(state)
+function eventsOf(history: HistoryData): readonly EventRow[] {
+  return historyRows({ history })
     .flatMap((row) => ('event' in row ? [row] : []))
     .reverse();
 }

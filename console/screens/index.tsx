@@ -6,15 +6,18 @@ import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { keyFor } from '../keys.js';
 import { cut, wrap } from '../presentation/text.js';
+import { barredBy } from '../state/actions/offers.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
 import { placeOf, type State } from '../state/state.js';
 import { glyphs, themeFor } from '../theme.js';
 import { Change } from './change.js';
 import { PastChangeScreen, Undo } from './changes.js';
+import type { Target } from './components/confirmation.js';
 import { Frame } from './components/frame.js';
 import { SpokenFor } from './components/line.js';
 import { ThemeProvider } from './components/theme-context.js';
+import { ViewportContext, viewportOf } from './components/viewport.js';
 import { Attention, EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
 import { Moment } from './history.js';
 import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
@@ -32,9 +35,11 @@ export function Screens({ state }: { readonly state: State }) {
   return (
     <ThemeProvider value={themeFor(state.theme, state.colorDepth)}>
       <SpokenFor.Provider value={state.view}>
-        <Frame state={state}>
-          <Body state={state} />
-        </Frame>
+        <ViewportContext.Provider value={viewportOf(state)}>
+          <Frame state={state}>
+            <Body state={state} />
+          </Frame>
+        </ViewportContext.Provider>
       </SpokenFor.Provider>
     </ThemeProvider>
   );
@@ -49,6 +54,11 @@ function TooSmall({ state }: { readonly state: State }) {
   return <Text wrap="truncate">{lines.map((line) => cut(line, columns)).join('\n')}</Text>;
 }
 
+function targetOf(state: State): Target {
+  const { cluster, origin, locked } = state;
+  return { cluster, origin, locked, barred: barredBy(state) };
+}
+
 function Body({ state }: { readonly state: State }) {
   const { overlay } = state.view;
   switch (overlay?.kind) {
@@ -61,13 +71,13 @@ function Body({ state }: { readonly state: State }) {
     case 'menu':
       return <Menu state={state} overlay={overlay} />;
     case 'workflow':
-      return <Workflow state={state} dialog={overlay} />;
+      return <Workflow target={targetOf(state)} records={state} dialog={overlay} />;
     case 'preparing':
-      return <Preparing state={state} dialog={overlay} />;
+      return <Preparing dialog={overlay} />;
     case 'change':
-      return <Change state={state} dialog={overlay} />;
+      return <Change target={targetOf(state)} dialog={overlay} />;
     case 'undo':
-      return <Undo state={state} dialog={overlay} />;
+      return <Undo target={targetOf(state)} dialog={overlay} />;
   }
 }
 
@@ -79,42 +89,42 @@ function Screen({ state }: { readonly state: State }) {
     case 'members':
       return <Members state={state} />;
     case 'member':
-      return <Member state={state} node={place.node} />;
+      return <Member facts={state} node={place.node} />;
     case 'routers':
       return <Routers state={state} />;
     case 'router':
-      return <Router state={state} router={place.router} />;
+      return <Router facts={state} routers={state.routers} router={place.router} />;
     case 'model':
       return <Model state={state} />;
     case 'entity':
-      return <EntityScreen state={state} kind={place.kind} id={place.id} />;
+      return <EntityScreen data={state.entity} kind={place.kind} id={place.id} />;
     case 'changes':
       return <Changes state={state} />;
     case 'past-change':
-      return <PastChangeScreen state={state} change={place.change} />;
+      return <PastChangeScreen change={place.change} />;
     case 'events':
       return <Events state={state} />;
     case 'event':
-      return <EventScreen state={state} row={place.row} />;
+      return <EventScreen row={place.row} />;
     case 'operations':
       return <Operations state={state} />;
     case 'operation':
-      return <OperationScreen state={state} id={place.id} />;
+      return <OperationScreen records={state} id={place.id} />;
     case 'attention':
       return <Attention state={state} />;
     case 'new-controller':
-      return <NewController state={state} />;
+      return <NewController facts={state} />;
     case 'metrics':
-      return <Metrics state={state} />;
+      return <Metrics facts={state} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
     case 'backups':
       return <Backups state={state} />;
     case 'snapshot':
-      return <SnapshotScreen state={state} id={place.id} />;
+      return <SnapshotScreen snapshots={state.snapshots} id={place.id} />;
     case 'contexts':
       return <Contexts state={state} />;
     case 'history':
       return <History state={state} />;
     case 'moment':
-      return <Moment state={state} row={place.row} />;
+      return <Moment history={state.history} row={place.row} />;
   }
 }

@@ -19,34 +19,36 @@ import {
 import { fitted } from '../presentation/text.js';
 import { newest, slots } from '../state/data/series.js';
 import { memberRole, memberState } from '../state/lists/columns.js';
-import type { State } from '../state/state.js';
+import type { Facts } from '../state/state.js';
 import { glyphs, type Tone } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { sparkline } from './components/spark.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { ageSpans } from './overview.js';
 import { counterLines, type Field, fieldLines, remedyLines, sentenceLines, TextScreen } from './text.js';
 
-export function Member({ state, node }: { readonly state: State; readonly node: string }) {
-  const row = membersOf(state).find((each) => each.id === node);
+export function Member({ facts, node }: { readonly facts: Facts; readonly node: string }) {
+  const viewport = useViewport();
+  const row = membersOf(facts).find((each) => each.id === node);
   const lines =
     row === undefined
-      ? sentenceLines(glyphs.warn, `${node} is no longer known.`, state.size.columns, 'warn')
-      : memberLines(state, row);
-  return <TextScreen state={state} lines={lines} />;
+      ? sentenceLines(glyphs.warn, `${node} is no longer known.`, viewport.width, 'warn')
+      : memberLines(viewport, facts, row);
+  return <TextScreen lines={lines} />;
 }
 
-export function memberLines(state: State, row: MemberRow): readonly Spans[] {
-  const width = state.size.columns;
+export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): readonly Spans[] {
+  const { width } = viewport;
   const { record, raft } = row;
-  const standing = memberState(row, state.connection.up);
+  const standing = memberState(row, facts.connection.up);
   const info: Spans = [
     { text: standing.text, tone: standing.tone },
     { text: `  ${memberRole(row).text}`, tone: 'dim' },
-    ...(record === null ? [] : ageSpans(state, record.heardAt, null)),
+    ...(record === null ? [] : ageSpans(viewport, record.heardAt, null)),
   ];
   const title = headingSpans({ title: row.id, info, width });
-  const reasons = judgeHealth(state).reasons.filter((reason) => reason.node === row.id);
+  const reasons = judgeHealth(facts).reasons.filter((reason) => reason.node === row.id);
   const attention = reasons.flatMap((reason) => [
     ...sentenceLines(
       glyphs[reason.level],
@@ -58,25 +60,25 @@ export function memberLines(state: State, row: MemberRow): readonly Spans[] {
     ...remedyLines(reason.remedy, width),
   ]);
   const bringBack =
-    row.membership !== 'none' && row.silent && state.connection.up
+    row.membership !== 'none' && row.silent && facts.connection.up
       ? [[], ...section('To start it again', width, fieldLines(bringBackFields(row.id), width))]
       : [];
-  if (record === null) return [title, ...attention, ...bringBack, ...fieldLines(hearsayFields(state, row), width)];
+  if (record === null) return [title, ...attention, ...bringBack, ...fieldLines(hearsayFields(facts, row), width)];
   const { status } = record;
   return [
     title,
     ...attention,
     ...bringBack,
-    ...fieldLines(identityFields(status, state.now), width),
+    ...fieldLines(identityFields(status, viewport.now), width),
     [],
     ...section('Raft', width, raft === null ? [] : fieldLines(raftFields(row, raft), width)),
     ...section('Followers', width, raft === null || !row.leads ? [] : progressLines(raft)),
     ...section('Rates and latency', width, [
-      ...commitLines(state, row, width),
+      ...commitLines(facts, row, width),
       ...fieldLines(latencyFields(status), width),
     ]),
     ...section('Storage', width, fieldLines(storageFields(status), width)),
-    ...section('Backups', width, fieldLines(backupFields(status, state.now), width)),
+    ...section('Backups', width, fieldLines(backupFields(status, viewport.now), width)),
     ...section('Counters since its start', width, counterLines(status.counters, 'controller', width)),
   ];
 }
@@ -91,8 +93,8 @@ function bringBackFields(id: string): readonly Field[] {
 }
 
 /** The leader's information about a controller that this console has never heard. */
-function hearsayFields(state: State, { id, progress }: MemberRow): readonly Field[] {
-  const member = leaderOf(state)?.record.status.members.find((each) => each.id === id);
+function hearsayFields(facts: Facts, { id, progress }: MemberRow): readonly Field[] {
+  const member = leaderOf(facts)?.record.status.members.find((each) => each.id === id);
   return [
     ...(member === undefined
       ? []
@@ -186,9 +188,9 @@ function progressLines(raft: RaftView): readonly Spans[] {
   ];
 }
 
-function commitLines(state: State, row: MemberRow, width: number): readonly Spans[] {
-  const second = Math.floor(state.now / 1_000) - 1;
-  const series = state.nodes.get(row.id)?.measured.series.commits ?? [];
+function commitLines(facts: Facts, row: MemberRow, width: number): readonly Spans[] {
+  const second = Math.floor(facts.now / 1_000) - 1;
+  const series = facts.nodes.get(row.id)?.measured.series.commits ?? [];
   const now = newest(series, second);
   const points = Math.max(10, Math.min(120, width - 36));
   return [

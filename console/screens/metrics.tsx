@@ -6,12 +6,12 @@ import { lastLeaderOf } from '../../messaging/health/members.js';
 import { formatCount, formatLatency, formatRate } from '../presentation/format.js';
 import { inColumns, type MetricKey, metricKeys, metrics, windowsMinutes } from '../state/data/metrics.js';
 import { newest, type Series } from '../state/data/series.js';
-import { bodyRows } from '../state/layout.js';
-import type { NodeRecord, State } from '../state/state.js';
+import type { Facts, NodeRecord } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import { justify, type Spans, widthOf } from './components/line.js';
 import { chart } from './components/spark.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { ageSpans } from './overview.js';
 import { sentenceLines, TextScreen } from './text.js';
 
@@ -19,16 +19,24 @@ const gapColumns = 3;
 const secondsPerColumnMin = 2;
 const chartHeightMax = 16;
 
-export function Metrics({ state }: { readonly state: State }) {
-  const { columns } = state.size;
-  const wanted = state.view.metricsOf;
-  const leader = lastLeaderOf(state)?.record;
-  const record = state.nodes.get(wanted ?? leader?.status.node ?? '');
-  const minutes = windowsMinutes[state.view.metricsWindow] ?? windowsMinutes[0];
+interface MetricsProps {
+  readonly facts: Facts;
+  /** The controller to show; null: the leader. */
+  readonly wanted: string | null;
+  /** Index of the time span. */
+  readonly window: number;
+}
+
+export function Metrics({ facts, wanted, window }: MetricsProps) {
+  const viewport = useViewport();
+  const columns = viewport.width;
+  const leader = lastLeaderOf(facts)?.record;
+  const record = facts.nodes.get(wanted ?? leader?.status.node ?? '');
+  const minutes = windowsMinutes[window] ?? windowsMinutes[0];
   if (record === undefined) {
     const sentence =
       wanted === null ? 'No leader. Press tab to see the metrics of each controller.' : `${wanted} has not been heard.`;
-    return <TextScreen state={state} lines={sentenceLines(glyphs.warn, sentence, columns, 'warn')} />;
+    return <TextScreen lines={sentenceLines(glyphs.warn, sentence, columns, 'warn')} />;
   }
   const across = columns >= 160 ? 3 : 2;
   const width = Math.floor((columns - (across - 1) * gapColumns) / across);
@@ -42,13 +50,13 @@ export function Metrics({ state }: { readonly state: State }) {
     info: [
       { text: minutes === 1 ? 'the last minute' : `the last ${minutes} minutes`, tone: 'dim' },
       { text: `, each bar the highest of ${each} s`, tone: 'dim' },
-      ...ageSpans(state, record.heardAt, null),
+      ...ageSpans(viewport, record.heardAt, null),
     ],
     width: columns,
   });
-  const height = chartHeight(bodyRows(state) - 1, across);
-  const cells = metricKeys.map((key) => cellLines(state, record, key, { width, points, seconds, height }));
-  return <TextScreen state={state} lines={[title, ...beside(cells, across, width)]} />;
+  const height = chartHeight(viewport.height - 1, across);
+  const cells = metricKeys.map((key) => cellLines(viewport, record, key, { width, points, seconds, height }));
+  return <TextScreen lines={[title, ...beside(cells, across, width)]} />;
 }
 
 /** Makes the charts as high as possible while all fit on the screen, but never too low to read. */
@@ -65,14 +73,14 @@ interface CellSize {
   readonly height: number;
 }
 
-function cellLines(state: State, record: NodeRecord, key: MetricKey, size: CellSize): readonly Spans[] {
+function cellLines(viewport: Viewport, record: NodeRecord, key: MetricKey, size: CellSize): readonly Spans[] {
   const { title, explains } = metrics[key];
   const series: Series = record.measured.series[key] ?? [];
   // The current second is incomplete, so show the one before as the newest.
-  const second = Math.floor(state.now / 1_000) - 1;
+  const second = Math.floor(viewport.now / 1_000) - 1;
   const values = inColumns(series, second, size.seconds, size.points);
   const measured = values.filter((value) => value !== null);
-  const now = newest(series, Math.floor(state.now / 1_000));
+  const now = newest(series, Math.floor(viewport.now / 1_000));
   const right: Spans =
     measured.length === 0
       ? [{ text: 'not measured', tone: 'dim' }]

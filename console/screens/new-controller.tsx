@@ -2,27 +2,28 @@
 
 import { leaderOf, membersOf } from '../../messaging/health/members.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
-import type { State } from '../state/state.js';
+import type { Facts } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
+import { useViewport } from './components/viewport.js';
 import { sentenceLines, TextScreen } from './text.js';
 
-export function NewController({ state }: { readonly state: State }) {
-  const width = state.size.columns;
+export function NewController({ facts }: { readonly facts: Facts }) {
+  const { width } = useViewport();
   const title = headingSpans({ title: 'Add a controller', width });
-  return <TextScreen state={state} lines={[title, ...stepLines(state, width)]} />;
+  return <TextScreen lines={[title, ...stepLines(facts, width)]} />;
 }
 
 /** The console cannot start a process on another machine, so it shows the command. */
-function startCommand(state: State): string {
-  const addresses = leaderOf(state)?.record.status.addresses ?? [];
+function startCommand(facts: Facts): string {
+  const addresses = leaderOf(facts)?.record.status.addresses ?? [];
   const nats = addresses.length === 0 ? 'URL' : addresses.join(',');
-  return `quorate node --id ID --data-dir DIR --cluster ${state.cluster} --nats ${shellWord(nats)}`;
+  return `quorate node --id ID --data-dir DIR --cluster ${facts.cluster} --nats ${shellWord(nats)}`;
 }
 
-function stepLines(state: State, width: number): readonly Spans[] {
-  const rows = membersOf(state);
+function stepLines(facts: Facts, width: number): readonly Spans[] {
+  const rows = membersOf(facts);
   const blank = rows.filter((row) => row.membership === 'none' && row.record?.status.state === 'blank' && !row.silent);
   const dead = rows.filter((row) => row.membership !== 'none' && row.silent);
   const [first] = blank;
@@ -30,7 +31,7 @@ function stepLines(state: State, width: number): readonly Spans[] {
   const command = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'strong');
   return [
     ...text('1. Start a controller on the new machine, with an id that no controller ever had and an empty directory:'),
-    ...command(startCommand(state)),
+    ...command(startCommand(facts)),
     ...text('If NATS asks for keys, create one first, and add the options that this command prints:'),
     ...command('quorate auth add controller ID'),
     [],

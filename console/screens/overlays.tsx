@@ -43,7 +43,7 @@ export function Help({
   const width = across ? half : columns;
   const sections = contextsOf(beneath).map((context) => contextLines(state.keymap, context, width));
   const lines = across ? beside(sections, width) : sections.flat();
-  return <TextScreen state={state} lines={[title, ...intro, [], ...lines]} top={overlay.top} />;
+  return <TextScreen lines={[title, ...intro, [], ...lines]} top={overlay.top} />;
 }
 
 const helpWidthMin = 58;

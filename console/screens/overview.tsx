@@ -216,8 +216,8 @@ function countRouters(views: State['routers']['views']): RouterCounts {
 }
 
 /** Shows the age of data once it exceeds two seconds, and why it was not read again. */
-export function ageSpans(state: State, readAt: number, problem: string | null): Spans {
-  const age = state.now - readAt;
+export function ageSpans({ now }: { readonly now: number }, readAt: number, problem: string | null): Spans {
+  const age = now - readAt;
   if (age <= staleAfterMs) return [];
   return [{ text: `  ${formatDuration(age)} old${problem === null ? '' : `: ${problem}`}`, tone: 'warn' }];
 }

@@ -8,16 +8,18 @@ import type { State } from '../state/state.js';
 import { pastChangeLines } from './changes.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { entityLines, eventLines, routerLines, snapshotLines } from './details.js';
 import { historyLines } from './history.js';
 import { memberLines } from './member.js';
 import { watchingLines } from './workflow.js';
 
 export function Selected({ state, name }: { readonly state: State; readonly name: DetailedList }) {
-  const { columns } = state.size;
+  const viewport = useViewport();
+  const columns = viewport.width;
   const height = detailsRows(state, name);
   if (height === 0) return null;
-  const lines = linesOf(state, name);
+  const lines = linesOf(viewport, state, name);
   const hidden = lines.length - height;
   const more: Spans = [
     { text: `   … ${formatCount(hidden + 1)} more lines: `, tone: 'dim' },
@@ -32,39 +34,39 @@ export function Selected({ state, name }: { readonly state: State; readonly name
   );
 }
 
-function linesOf(state: State, name: DetailedList): readonly Spans[] {
+function linesOf(viewport: Viewport, state: State, name: DetailedList): readonly Spans[] {
   switch (name) {
     case 'members': {
       const row = selectedRow(state, name);
-      return row === null ? [] : memberLines(state, row);
+      return row === null ? [] : memberLines(viewport, state, row);
     }
     case 'routers': {
       const row = selectedRow(state, name);
-      return row === null ? [] : routerLines(state, row);
+      return row === null ? [] : routerLines(viewport, state, state.routers, row);
     }
     case 'model': {
       const row = selectedRow(state, name);
-      return row === null ? [] : entityLines(state, row);
+      return row === null ? [] : entityLines(viewport, row);
     }
     case 'events': {
       const row = selectedRow(state, name);
-      return row === null ? [] : eventLines(state, row);
+      return row === null ? [] : eventLines(viewport, row);
     }
     case 'history': {
       const row = selectedRow(state, name);
-      return row === null ? [] : historyLines(state, row);
+      return row === null ? [] : historyLines(viewport, state.history, row);
     }
     case 'changes': {
       const row = selectedRow(state, name);
-      return row === null ? [] : pastChangeLines(state, row);
+      return row === null ? [] : pastChangeLines(viewport, row);
     }
     case 'operations': {
       const row = selectedRow(state, name);
-      return row === null ? [] : watchingLines(state, row.id, []);
+      return row === null ? [] : watchingLines(viewport, state, row.id, []);
     }
     case 'snapshots': {
       const row = selectedRow(state, name);
-      return row === null ? [] : snapshotLines(state, row);
+      return row === null ? [] : snapshotLines(viewport, row);
     }
   }
 }

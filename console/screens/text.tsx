@@ -1,26 +1,24 @@
-/** Screens that consist of text. Functions of the state produce the lines, which scroll together. */
+/** Screens that consist of text. Functions produce the lines, which scroll together. */
 import { Box } from 'ink';
-import { keysIn } from '../keys.js';
 import { formatCount } from '../presentation/format.js';
 import { fitted, wrap } from '../presentation/text.js';
 import { countersInWords } from '../state/data/counters.js';
-import { contextsOf } from '../state/input/keys.js';
-import { bodyRows } from '../state/layout.js';
-import type { State } from '../state/state.js';
 import type { Tone } from '../theme.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
+import { useViewport } from './components/viewport.js';
 
 interface TextScreenProps {
-  readonly state: State;
   readonly lines: readonly Spans[];
   readonly top?: number;
   readonly height?: number;
 }
 
 /** A text longer than the screen shows which of its lines are visible. */
-export function TextScreen({ state, lines, top = state.view.scroll, height = bodyRows(state) }: TextScreenProps) {
-  const { columns } = state.size;
+export function TextScreen(props: TextScreenProps) {
+  const viewport = useViewport();
+  const { lines, top = viewport.scroll, height = viewport.height } = props;
+  const columns = viewport.width;
   const scrolls = lines.length > height;
   const room = height - (scrolls ? 1 : 0);
   const from = Math.max(0, Math.min(top, lines.length - room));
@@ -30,11 +28,7 @@ export function TextScreen({ state, lines, top = state.view.scroll, height = bod
       tone: 'dim',
     },
     {
-      text: keysIn(
-        state.keymap,
-        contextsOf(state),
-        from + room < lines.length ? ['down', 'page-down'] : ['up', 'page-up'],
-      ),
+      text: viewport.keysOf(from + room < lines.length ? ['down', 'page-down'] : ['up', 'page-up']),
       tone: 'key',
     },
     { text: ' scroll', tone: 'dim' },

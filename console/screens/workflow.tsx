@@ -1,8 +1,3 @@
-/**
- * The dialog of a workflow, from its checks to the verified result. Past operations use the same lines, drawn from the records
- * that the controllers keep.
- */
-import { Box } from 'ink';
 import type { OperationPlan, OperationView } from '../../messaging/index.js';
 import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
 import { operationState, titleOf } from '../presentation/operation.js';
@@ -10,15 +5,14 @@ import { entityTexts } from '../presentation/restored-entities.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { cancelWord } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
-import { keyHere } from '../state/input/keys.js';
-import { bodyRows } from '../state/layout.js';
 import { operationSilentMs } from '../state/limits.js';
 import type { PreparingOverlay, ResumeHow, WorkflowOverlay } from '../state/overlays.js';
 import { knownUntil, type State } from '../state/state.js';
 import { glyphs } from '../theme.js';
-import { confirmationSpans } from './components/confirmation.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
 import { headingSpans } from './components/heading.js';
-import { Line, type Spans } from './components/line.js';
+import type { Spans } from './components/line.js';
 import {
   findingLines,
   impactLines,
@@ -27,30 +21,35 @@ import {
   trailLines,
   verdictLine,
 } from './components/operation-lines.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
 import { keyLine, sentenceLines, TextScreen } from './text.js';
 
-export function Workflow({ state, dialog }: { readonly state: State; readonly dialog: WorkflowOverlay }) {
-  const width = state.size.columns;
-  const prompt = promptSpans(state, dialog);
-  const height = bodyRows(state) - (prompt === null ? 0 : 2);
+/** What the record of an operation is drawn from. */
+export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'cluster' | 'origin'>;
+
+interface WorkflowProps {
+  readonly dialog: WorkflowOverlay;
+  readonly target: Target;
+  readonly records: Records;
+}
+
+export function Workflow({ dialog, target, records }: WorkflowProps) {
+  const viewport = useViewport();
   return (
-    <Box flexDirection="column">
-      <TextScreen state={state} lines={dialogLines(state, dialog)} top={dialog.top} height={height} />
-      {prompt === null ? null : (
-        <>
-          <Line spans={[{ text: '─'.repeat(width), tone: 'rule' }]} width={width} />
-          <Line spans={prompt} width={width} />
-        </>
-      )}
-    </Box>
+    <Dialog
+      lines={dialogLines(viewport, records, dialog)}
+      top={dialog.top}
+      prompt={promptSpans(viewport, target, dialog)}
+    />
   );
 }
 
 /** The progress before a restore: the leader needs the file before it can run the checks. */
-export function Preparing({ state, dialog }: { readonly state: State; readonly dialog: PreparingOverlay }) {
-  const width = state.size.columns;
-  const waited = formatAge(state.now - dialog.since);
+export function Preparing({ dialog }: { readonly dialog: PreparingOverlay }) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const waited = formatAge(viewport.now - dialog.since);
   const title = headingSpans({
     title: `Restore ${dialog.name}`,
     info:
@@ -62,55 +61,56 @@ export function Preparing({ state, dialog }: { readonly state: State; readonly d
   const lines = [
     title,
     ...errorLines(dialog.error, width),
-    ...(dialog.error === null ? [] : [keyLine(keyHere(state, 'again'), 'try again')]),
+    ...(dialog.error === null ? [] : [keyLine(viewport.keyOf('again'), 'try again')]),
   ];
-  return <TextScreen state={state} lines={lines} top={0} />;
+  return <TextScreen lines={lines} top={0} />;
 }
 
 /** The line at the bottom that asks for the next input. */
-function promptSpans(state: State, dialog: WorkflowOverlay): Spans | null {
+function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay): Spans | null {
   const { phase } = dialog;
   if (phase.step !== 'planned' && phase.step !== 'asking') return null;
   if (phase.step === 'planned' && !phase.plan.mayRun) {
     return [
       { text: ` ${glyphs.bad} A check failed: `, tone: 'bad' },
       { text: 'fix the problem, then check again: ' },
-      { text: keyHere(state, 'again'), tone: 'key' },
+      { text: viewport.keyOf('again'), tone: 'key' },
     ];
   }
-  if (state.locked)
+  if (target.locked)
     return [{ text: ` ${glyphs.warn} The console is locked: `, tone: 'warn' }, { text: 'close, then :unlock' }];
   return confirmationSpans(
-    state,
+    viewport,
+    target,
     phase.step === 'planned' ? phase.plan.confirmation : cancelWord,
     'confirm',
     dialog.input,
   );
 }
 
-function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
-  const width = state.size.columns;
+function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {
+  const { width } = viewport;
   const { phase } = dialog;
   const what = `${aimWords[dialog.aim.type]}${operationTitle(dialog)}`;
   const title = (info: Spans): Spans => headingSpans({ title: capital(what), info, width });
   switch (phase.step) {
     case 'planning':
-      return [title([{ text: `the leader runs the checks, ${formatAge(state.now - phase.since)}`, tone: 'info' }])];
+      return [title([{ text: `the leader runs the checks, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }])];
     case 'asking':
-      return dialog.aim.type === 'cancel' ? cancelLines(state, title, dialog.aim.operation) : [];
+      return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
     case 'starting':
       return [
-        title([{ text: `requesting it, ${formatAge(state.now - phase.since)}`, tone: 'info' }]),
+        title([{ text: `requesting it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
         ...(phase.plan === null ? [] : planLines(phase.plan, width)),
       ];
     case 'planned': {
-      const age = state.now - phase.at;
+      const age = viewport.now - phase.at;
       return [
         title([
           { text: `nothing was changed yet; checked ${formatAge(age)} ago`, tone: age > 30_000 ? 'warn' : 'dim' },
         ]),
         ...(phase.how === null ? [] : [...sentenceLines(glyphs.info, howWords[phase.how], width, 'info'), []]),
-        ...entityLines(state, dialog, phase.plan),
+        ...entityLines(viewport, dialog, phase.plan),
         ...planLines(phase.plan, width),
       ];
     }
@@ -123,10 +123,15 @@ function dialogLines(state: State, dialog: WorkflowOverlay): readonly Spans[] {
           },
         ]),
         ...errorLines(phase.error, width),
-        ...againLines(keyHere(state, 'again'), phase),
+        ...againLines(viewport.keyOf('again'), phase),
       ];
     case 'watching':
-      return watchingLines(state, phase.operation, phase.error === null ? [] : errorLines(phase.error, width));
+      return watchingLines(
+        viewport,
+        records,
+        phase.operation,
+        phase.error === null ? [] : errorLines(phase.error, width),
+      );
   }
 }
 
@@ -139,15 +144,20 @@ const howWords: Readonly<Record<ResumeHow, string>> = {
   none: 'It is running.',
 };
 
-function cancelLines(state: State, title: (info: Spans) => Spans, id: string): readonly Spans[] {
-  const width = state.size.columns;
+function cancelLines(
+  viewport: Viewport,
+  records: Records,
+  title: (info: Spans) => Spans,
+  id: string,
+): readonly Spans[] {
+  const { width } = viewport;
   const what = 'Its steps are undone. The leader refuses if a step has begun that cannot be undone.';
   return [
     title([{ text: 'it keeps running until you confirm', tone: 'dim' }]),
     ...sentenceLines(glyphs.info, what, width, 'info'),
     [],
     // Leave out the record's own title, because the dialog already shows it.
-    ...recordLines(state, id, [], () => []).slice(1),
+    ...recordLines(viewport, records, id, [], () => []).slice(1),
   ];
 }
 
@@ -165,50 +175,61 @@ function againLines(key: string, phase: Extract<WorkflowOverlay['phase'], { step
   return [keyLine(key, what)];
 }
 
-export function watchingLines(state: State, id: string, problem: readonly Spans[]): readonly Spans[] {
-  return recordLines(state, id, problem, (operation) => nextLines(keyHere(state, 'actions'), operation));
+export function watchingLines(
+  viewport: Viewport,
+  records: Records,
+  id: string,
+  problem: readonly Spans[],
+): readonly Spans[] {
+  return recordLines(viewport, records, id, problem, (operation) => nextLines(viewport.keyOf('actions'), operation));
 }
 
 /** @param next the commands that are still available for the operation. */
 function recordLines(
-  state: State,
+  viewport: Viewport,
+  records: Records,
   id: string,
   problem: readonly Spans[],
   next: (operation: OperationView) => readonly Spans[],
 ): readonly Spans[] {
-  const held = state.operations.byId.get(id);
+  const held = records.operations.byId.get(id);
   if (held === undefined) return [...problem, [{ text: ' Reading the record of the operation ...', tone: 'dim' }]];
-  const silent = state.now - held.heardAt;
+  const silent = viewport.now - held.heardAt;
   const stale: Spans[] =
     held.operation.finishedAt === null && silent > operationSilentMs
       ? [
           [
             {
-              text: ` ${glyphs.warn} No news of it for ${formatDuration(silent)}${state.connection.up ? '; requesting its record' : ''}.`,
+              text: ` ${glyphs.warn} No news of it for ${formatDuration(silent)}${records.connection.up ? '; requesting its record' : ''}.`,
               tone: 'warn',
             },
           ],
         ]
       : [];
-  return [...operationLines(state, held.operation, next(held.operation)), ...stale, ...problem];
+  return [...operationLines(viewport, records, held.operation, next(held.operation)), ...stale, ...problem];
 }
 
-export function OperationScreen({ state, id }: { readonly state: State; readonly id: string }) {
-  return <TextScreen state={state} lines={watchingLines(state, id, [])} />;
+export function OperationScreen({ records, id }: { readonly records: Records; readonly id: string }) {
+  return <TextScreen lines={watchingLines(useViewport(), records, id, [])} />;
 }
 
 /** For a restore: the key that lists the entities it would change, or the list. */
-function entityLines(state: State, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
+function entityLines(viewport: Viewport, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
   if (plan.entities === undefined || plan.entities.length === 0) return [];
-  const key = keyHere(state, 'entities');
+  const key = viewport.keyOf('entities');
   if (lists !== true) return [keyLine(key, 'list the entities that would change'), []];
   return [...entityTexts(plan).map((text): Spans => [{ text: `   ${text}` }]), keyLine(key, 'hide this list'), []];
 }
 
-function operationLines(state: State, operation: OperationView, next: readonly Spans[]): readonly Spans[] {
-  const width = state.size.columns;
+function operationLines(
+  viewport: Viewport,
+  records: Records,
+  operation: OperationView,
+  next: readonly Spans[],
+): readonly Spans[] {
+  const { width } = viewport;
   const { text, tone } = operationState(operation);
-  const took = formatDuration((operation.finishedAt ?? knownUntil(state)) - operation.startedAt);
+  const took = formatDuration((operation.finishedAt ?? knownUntil(records)) - operation.startedAt);
   const title = headingSpans({
     title: titleOf(operation),
     info: [
@@ -222,11 +243,11 @@ function operationLines(state: State, operation: OperationView, next: readonly S
     ...trailLines(operation, width),
     [],
     // The result comes before the long lists, so that it is visible in a small terminal.
-    ...resultLines(state, operation),
+    ...resultLines(viewport, records, operation),
     ...errorLines(operation.error, width),
     ...next,
-    ...stepLines('Steps', operation.steps, knownUntil(state), width),
-    ...stepLines('Verified', operation.verifications, knownUntil(state), width),
+    ...stepLines('Steps', operation.steps, knownUntil(records), width),
+    ...stepLines('Verified', operation.verifications, knownUntil(records), width),
     ...impactLines(operation.before, operation.after),
     [],
     verdictLine(operation.findings),
@@ -241,14 +262,14 @@ function nextLines(key: string, { state, cancellation }: OperationView): readonl
 }
 
 /** Reports success only if all verifications have passed. */
-function resultLines(state: State, operation: OperationView): readonly Spans[] {
+function resultLines(viewport: Viewport, records: Records, operation: OperationView): readonly Spans[] {
   if (operation.state !== 'done') return [];
   const seen = operation.verifications.filter((each) => each.state === 'done').length;
   const all = seen === operation.verifications.length;
-  const where = clusterText(state);
+  const where = clusterText(records);
   const sentence =
     all && seen > 0
       ? `Done in ${where}, and verified by ${plural(seen, 'check')}.`
       : `Done in ${where}; ${seen} of ${plural(operation.verifications.length, 'check')} verified it.`;
-  return [...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, state.size.columns, all ? 'ok' : 'warn'), []];
+  return [...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, viewport.width, all ? 'ok' : 'warn'), []];
 }

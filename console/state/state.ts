@@ -1,6 +1,6 @@
 /** The whole state of the console, as one immutable value. Only `reduce` changes it; the screens are functions of it. */
 
-import type { Connection, HeardStatus } from '../../messaging/health/members.js';
+import type { ClusterFacts, Connection, HeardStatus } from '../../messaging/health/members.js';
 import type { Incident } from '../../messaging/history/incidents.js';
 import type {
   Entity,
@@ -26,6 +26,9 @@ export interface NodeRecord extends HeardStatus {
   /** Metrics of the controller, with the counters for the next rates. */
   readonly measured: Measured;
 }
+
+/** What the controllers have reported, and how recently. */
+export type Facts = Pick<State, keyof ClusterFacts>;
 
 export interface RouterData extends Poll {
   readonly views: readonly RouterView[];
@@ -328,7 +331,7 @@ export function placeOf(state: State): Place {
 /**
  * The time up to which the console knows the cluster's state: while disconnected, running operations must not appear to go on.
  */
-export function knownUntil({ connection, now }: State): number {
+export function knownUntil({ connection, now }: Pick<State, 'connection' | 'now'>): number {
   return connection.up ? now : connection.since;
 }
 

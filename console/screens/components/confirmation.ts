@@ -6,17 +6,30 @@ import type { TextInput } from '../../state/input/text-input.js';
 import type { State } from '../../state/state.js';
 import { inputSpans } from './frame.js';
 import type { Spans } from './line.js';
+import type { Viewport } from './viewport.js';
+
+/** The cluster that a dialog would change. */
+export interface Target extends Pick<State, 'cluster' | 'origin' | 'locked'> {
+  /** Why nothing can be changed now; null if changes are possible. */
+  readonly barred: string | null;
+}
 
 /** A shorter piece of a path says nothing. */
 const sourceWidthMin = 12;
 
 /** On a narrow screen the question gets shorter, so that the operator still sees the answer. */
-export function confirmationSpans(state: State, word: string, purpose: string, input: TextInput): Spans {
-  const room = state.size.columns - cells(` Type ${word}: ▏`) - Math.max(cells(word), cells(input.text));
-  const inCluster = ` to ${purpose} in cluster ${state.cluster}`;
-  const source = cutMiddle(state.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
+export function confirmationSpans(
+  { width }: Viewport,
+  target: Target,
+  word: string,
+  purpose: string,
+  input: TextInput,
+): Spans {
+  const room = width - cells(` Type ${word}: ▏`) - Math.max(cells(word), cells(input.text));
+  const inCluster = ` to ${purpose} in cluster ${target.cluster}`;
+  const source = cutMiddle(target.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
   const questions = [
-    ` to ${purpose} in ${clusterText(state)}`,
+    ` to ${purpose} in ${clusterText(target)}`,
     `${inCluster} (${source})`,
     inCluster,
     ` to ${purpose}`,

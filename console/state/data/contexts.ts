@@ -8,7 +8,7 @@ import type { Answered, Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
 
 /** `cluster prod (context prod)`, for questions and answers about a change. */
-export function clusterText({ cluster, origin: { from } }: State): string {
+export function clusterText({ cluster, origin: { from } }: Pick<State, 'cluster' | 'origin'>): string {
   return from === '' ? `cluster ${cluster}` : `cluster ${cluster} (${from})`;
 }
 

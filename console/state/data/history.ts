@@ -69,7 +69,7 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
 const incidentsIn = new WeakMap<readonly EventRow[], readonly Incident[]>();
 
 /** Newest first. */
-export function knownIncidents({ history: { rare } }: State): readonly Incident[] {
+export function knownIncidents({ history: { rare } }: Pick<State, 'history'>): readonly Incident[] {
   const known = incidentsIn.get(rare) ?? incidentsOf(rare.map(({ event }) => event));
   incidentsIn.set(rare, known);
   return known;
@@ -79,7 +79,7 @@ export function knownIncidents({ history: { rare } }: State): readonly Incident[
 const rowsOf = new WeakMap<readonly EventRow[], { frequent: readonly EventRow[]; rows: readonly HistoryRow[] }>();
 
 /** Events and incidents, newest first; an incident stands above the events that it is made of. */
-export function historyRows(state: State): readonly HistoryRow[] {
+export function historyRows(state: Pick<State, 'history'>): readonly HistoryRow[] {
   const { rare, frequent } = state.history;
   const known = rowsOf.get(rare);
   if (known?.frequent === frequent) return known.rows;

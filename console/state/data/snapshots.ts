@@ -18,7 +18,7 @@ export interface SnapshotRow extends ListedSnapshot {
 const rowsOf = new WeakMap<SnapshotData['byNode'], readonly SnapshotRow[]>();
 
 /** Snapshots, newest first. */
-export function snapshotRows({ snapshots }: State): readonly SnapshotRow[] {
+export function snapshotRows({ snapshots }: Pick<State, 'snapshots'>): readonly SnapshotRow[] {
   const known = rowsOf.get(snapshots.byNode);
   if (known !== undefined) return known;
   const rows = mergedSnapshots([...snapshots.byNode].map(([node, { views }]) => [node, views]))

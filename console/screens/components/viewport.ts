@@ -1,0 +1,38 @@
+/** What every screen needs besides its own data: the room that it has, the time, and the keys for its hints. */
+import { createContext, useContext } from 'react';
+import { type Action, keysIn } from '../../keys.js';
+import { contextsOf, keyHere } from '../../state/input/keys.js';
+import { bodyRows } from '../../state/layout.js';
+import type { State } from '../../state/state.js';
+
+export interface Viewport {
+  readonly width: number;
+  /** Number of rows between the header and the footer. */
+  readonly height: number;
+  /** First visible line of a text screen. */
+  readonly scroll: number;
+  readonly now: number;
+  /** The operator's key for an action. */
+  readonly keyOf: (action: Action) => string;
+  /** The keys of those actions that work on this screen. */
+  readonly keysOf: (actions: readonly Action[]) => string;
+}
+
+export function viewportOf(state: State): Viewport {
+  return {
+    width: state.size.columns,
+    height: bodyRows(state),
+    scroll: state.view.scroll,
+    now: state.now,
+    keyOf: (action) => keyHere(state, action),
+    keysOf: (actions) => keysIn(state.keymap, contextsOf(state), actions),
+  };
+}
+
+export const ViewportContext = createContext<Viewport | null>(null);
+
+export function useViewport(): Viewport {
+  const viewport = useContext(ViewportContext);
+  if (viewport === null) throw new Error('a screen is drawn outside of Screens');
+  return viewport;
+}
