@@ -46,8 +46,11 @@ const oids = {
 export function makeAuthority(name: string, now: number): Certificate {
   const keys = newKeys();
   const body = certificateBody({
-    ...{ issuer: name, subject: name, publicKey: keys.publicKey },
-    ...{ notBefore: now - backdatedMs, notAfter: now + authorityDays * dayMs },
+    issuer: name,
+    subject: name,
+    publicKey: keys.publicKey,
+    notBefore: now - backdatedMs,
+    notAfter: now + authorityDays * dayMs,
     extensions: [
       extension(oids.basicConstraints, sequence(boolean(true), integer(Buffer.from([0]))), true),
       // keyCertSign and cRLSign: bits 5 and 6.
@@ -67,8 +70,11 @@ export function makeServerCertificate(
   const keys = newKeys();
   const issuerKey = createPrivateKey(authority.privateKey);
   const body = certificateBody({
-    ...{ issuer: authority.name, subject: hosts[0] ?? 'nats-server', publicKey: keys.publicKey },
-    ...{ notBefore: now - backdatedMs, notAfter: now + serverDays * dayMs },
+    issuer: authority.name,
+    subject: hosts[0] ?? 'nats-server',
+    publicKey: keys.publicKey,
+    notBefore: now - backdatedMs,
+    notAfter: now + serverDays * dayMs,
     extensions: [
       extension(oids.basicConstraints, sequence(), true),
       // digitalSignature: bit 0.

@@ -128,7 +128,10 @@ async function withToken(token: EnrolmentToken, directory: string, caFile: strin
   write(file, `${token.seed}\n`);
   try {
     return await openConnection({
-      ...{ servers: token.servers, nkeySeedFile: file, tls: { caFile }, name: `quorate enrol ${token.router}` },
+      servers: token.servers,
+      nkeySeedFile: file,
+      tls: { caFile },
+      name: `quorate enrol ${token.router}`,
       inbox: subjectsOf(token.cluster).inbox('enrolment', token.router),
     });
   } catch (error) {

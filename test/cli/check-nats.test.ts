@@ -49,9 +49,15 @@ function server(
       ok: true,
       value: {
         info: {
-          ...{ server_id: 'A', server_name: 'a', version: '2.10.4', max_payload: 1_048_576 },
-          ...{ auth_required: true, tls_required: true, tls_available: true },
-          ...{ cluster: 'c', connect_urls: ['10.0.0.1:4222', '10.0.0.2:4222'] },
+          server_id: 'A',
+          server_name: 'a',
+          version: '2.10.4',
+          max_payload: 1_048_576,
+          auth_required: true,
+          tls_required: true,
+          tls_available: true,
+          cluster: 'c',
+          connect_urls: ['10.0.0.1:4222', '10.0.0.2:4222'],
           ...info,
         },
         roundTripMs: 1,
@@ -65,7 +71,11 @@ function server(
 
 const second = server({ url: 'nats://10.0.0.2:4222' }, { server_id: 'B', server_name: 'b' });
 const facts = (change: Partial<NatsFacts> = {}): NatsFacts => ({
-  ...{ now, role: 'controller', name: 'n1', servers: [server(), second], ownCertificates: [] },
+  now,
+  role: 'controller',
+  name: 'n1',
+  servers: [server(), second],
+  ownCertificates: [],
   routes: [
     { from: 'nats://10.0.0.1:4222', to: 'nats://10.0.0.2:4222', ms: 0.5 },
     { from: 'nats://10.0.0.2:4222', to: 'nats://10.0.0.1:4222', ms: 0.7 },

@@ -19,7 +19,9 @@ spec: { externalId: 0815, cost: 5, disabled: True, roleAttributes: [007, a] }`,
     'f',
   );
   t.like(document, {
-    ...{ id: '01', name: '1.10', tags: { iccid: '8949020000012345678', zip: '01067', on: 'True', none: null } },
+    id: '01',
+    name: '1.10',
+    tags: { iccid: '8949020000012345678', zip: '01067', on: 'True', none: null },
     spec: { externalId: '0815', cost: 5, disabled: true, roleAttributes: ['007', 'a'] },
   });
   t.is(
@@ -38,14 +40,12 @@ test('--set', (t) => {
     'type=null',
   ];
   t.deepEqual(parseSets(given), {
-    ...{
-      externalId: '0815',
-      cost: 5,
-      disabled: true,
-      serviceRoles: ['#public', '@s1'],
-      identityRoles: ['#all'],
-      type: null,
-    },
+    externalId: '0815',
+    cost: 5,
+    disabled: true,
+    serviceRoles: ['#public', '@s1'],
+    identityRoles: ['#all'],
+    type: null,
   });
   t.deepEqual(parseSets(['roleAttributes=["a", "b"]', 'roleAttributes=[]']), { roleAttributes: [] });
   const refused = t.throws(() => parseSets(['labels=[#a]']), { instanceOf: QuorateError });

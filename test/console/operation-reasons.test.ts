@@ -6,20 +6,27 @@ import { type OperationView, operationViewSchema } from '../../messaging/schemas
 
 const now = 1_000_000;
 const silent = (node: string): Reason => ({
-  ...{ code: 'member-silent', level: 'bad', sentence: `${node} does not answer.`, node },
+  code: 'member-silent',
+  level: 'bad',
+  sentence: `${node} does not answer.`,
+  node,
   remedy: `Start it, or fix its network. If it is lost for good: :remove ${node}`,
 });
 const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
 
 function upgradeOf(node: string, more: Partial<OperationView> = {}, detail = `start ${node} again`): OperationView {
   return operationViewSchema.parse({
-    ...{
-      id: 'upgrade-1',
-      parameters: { workflow: 'upgrade', node, from: null },
-      requestedBy: 'olga',
-      state: 'running',
-    },
-    ...{ startedAt: 1, updatedAt: 1, finishedAt: null, runner: 'n1', findings: [], before: impact, after: impact },
+    id: 'upgrade-1',
+    parameters: { workflow: 'upgrade', node, from: null },
+    requestedBy: 'olga',
+    state: 'running',
+    startedAt: 1,
+    updatedAt: 1,
+    finishedAt: null,
+    runner: 'n1',
+    findings: [],
+    before: impact,
+    after: impact,
     steps: [
       {
         step: 'restart',
@@ -30,7 +37,8 @@ function upgradeOf(node: string, more: Partial<OperationView> = {}, detail = `st
         finishedAt: null,
       },
     ],
-    ...{ verifications: [], error: null },
+    verifications: [],
+    error: null,
     ...more,
   });
 }

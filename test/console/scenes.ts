@@ -45,11 +45,16 @@ function withHistory(state: State): State {
   const events = [
     clusterEvent('peer.connected', ago - 30_500, { peers: [{ id: 'n2' }], message: 'n2 answers again' }),
     clusterEvent('controller.started', ago - 30_000, {
-      ...{ peers: [{ id: 'n2' }], downMs: 29_800, message: 'n2 started, 29 s after it was killed or crashed' },
+      peers: [{ id: 'n2' }],
+      downMs: 29_800,
+      message: 'n2 started, 29 s after it was killed or crashed',
     }),
     clusterEvent('peer.disconnected', ago - 1_300, { peers: [{ id: 'n2' }], message: 'n2 does not answer' }),
     clusterEvent('writes.resumed', ago - 400, {
-      ...{ leaderId: 'n1', previousLeaderId: 'n2', waitedMs: 400, handedOver: false },
+      leaderId: 'n1',
+      previousLeaderId: 'n2',
+      waitedMs: 400,
+      handedOver: false,
       message: 'n1 takes writes; they waited up to 0.40 s',
     }),
     clusterEvent('leadership.gained', ago - 380, { leaderId: 'n1', term: 7, message: 'n1 leads in term 7' }),

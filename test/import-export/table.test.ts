@@ -22,7 +22,10 @@ test('commas, semicolons and tabs; a title above the header, empty rows; each co
     plain.wanted.map(({ kind, id, name, tags, spec }) => ({ kind, id, name, tags, spec })),
     [
       {
-        ...{ kind: 'router', id: '0815', name: '0815', tags: { site: 'Zürich' } },
+        kind: 'router',
+        id: '0815',
+        name: '0815',
+        tags: { site: 'Zürich' },
         spec: { roleAttributes: ['north', 'public'], cost: 5, disabled: false },
       },
       { kind: 'router', id: 'edge-2', name: 'edge-2', tags: { site: '01067' }, spec: { disabled: true } },
@@ -92,7 +95,14 @@ test('a row that makes no sense is refused with its line', (t) => {
 
 test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
   const entity = (kind: string, id: string, name: string, given: Partial<Entity> = {}): Entity => ({
-    ...{ kind, id, name, version: 3, createdAt: 1, updatedAt: 2, tags: {}, spec: { roleAttributes: [] } },
+    kind,
+    id,
+    name,
+    version: 3,
+    createdAt: 1,
+    updatedAt: 2,
+    tags: {},
+    spec: { roleAttributes: [] },
     ...given,
   });
   const awkward = [
@@ -120,7 +130,10 @@ test('an export for a spreadsheet holds no formula and loses no zero, and is rea
     }),
   ];
   const head = {
-    ...{ cluster: 'one', clusterId: null, exportedAt: '', softwareVersion: '' },
+    cluster: 'one',
+    clusterId: null,
+    exportedAt: '',
+    softwareVersion: '',
     position: { timeline: { id: 't', epoch: 1 }, indexType: 'raft' as const, index: 42 },
   };
   const text = [...writeExport(makeExport(head, entities), 'csv')].join('');

@@ -84,8 +84,13 @@ test('a last attempt that the deadline cuts short does not hide why the earlier 
 
 const leadershipGained = (term: number): string =>
   JSON.stringify({
-    ...{ v: 1, event_src_id: 'n1', event_id: `gained-${term}`, timestamp: new Date().toISOString() },
-    ...{ namespace: 'cluster', eventType: 'leadership.gained', term },
+    v: 1,
+    event_src_id: 'n1',
+    event_id: `gained-${term}`,
+    timestamp: new Date().toISOString(),
+    namespace: 'cluster',
+    eventType: 'leadership.gained',
+    term,
   });
 
 test('a request that a leader has is sent again only if it gets no answer, not because of an event', async (t) => {

@@ -100,7 +100,10 @@ export async function apply(
 async function mayConnect(store: AuthStore, nkeySeedFile: string, servers: readonly string[]): Promise<boolean | null> {
   try {
     const connection = await openConnection({
-      ...{ servers, nkeySeedFile, name: 'quorate auth', connectTimeoutMs: attemptMaxMs },
+      servers,
+      nkeySeedFile,
+      name: 'quorate auth',
+      connectTimeoutMs: attemptMaxMs,
       tls: { caFile: store.authorityFile },
     });
     await connection.close();

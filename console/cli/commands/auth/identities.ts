@@ -246,8 +246,12 @@ function identitiesIn(out: Output, directory: Parameters<typeof openStore>[0]): 
       since: each.createdAt,
     })),
     ...enrolments.map(({ router, expiresAt, publicKey }) => ({
-      ...{ role: 'router', name: router, access: '', publicKey },
-      ...{ state: expiresAt > Date.now() ? 'token given out' : 'token expired', since: expiresAt },
+      role: 'router',
+      name: router,
+      access: '',
+      publicKey,
+      state: expiresAt > Date.now() ? 'token given out' : 'token expired',
+      since: expiresAt,
     })),
     ...revoked.map((each) => ({ ...each, access: '', state: 'revoked', since: each.revokedAt })),
   ];

@@ -117,7 +117,10 @@ export const authInitCommand = defineCommand({
     const store = openStore(given.directory);
     const now = Date.now();
     store.create({
-      ...{ cluster: given.cluster, hosts: given.hosts, port: given.port, now },
+      cluster: given.cluster,
+      hosts: given.hosts,
+      port: given.port,
+      now,
       reloadCommand: given.reloadCommand ?? null,
       natsFolder: given.natsFolder ?? null,
     });
@@ -131,9 +134,15 @@ export const authInitCommand = defineCommand({
     const identities = deployment.identities.filter(({ role }) => role !== 'registrar');
     if (out.json) {
       out.printJson({
-        ...{ directory: store.directory, cluster: deployment.cluster, configuration, authority: store.authorityFile },
+        directory: store.directory,
+        cluster: deployment.cluster,
+        configuration,
+        authority: store.authorityFile,
         identities: identities.map((each) => ({
-          ...{ role: each.role, name: each.name, access: each.access ?? null, publicKey: each.publicKey },
+          role: each.role,
+          name: each.name,
+          access: each.access ?? null,
+          publicKey: each.publicKey,
           seedFile: store.seedFile(each),
         })),
       });

@@ -58,7 +58,13 @@ export async function recoverOffline(
   const by = { id: randomUUID(), requestedBy: given.as, origin: originOf() };
   const record: RecordOf = (begun) =>
     recoveryRecord({
-      ...{ begun, by, nodeId: node, view, leaveBehind: [], promised: null, startedAt },
+      begun,
+      by,
+      nodeId: node,
+      view,
+      leaveBehind: [],
+      promised: null,
+      startedAt,
       now: Date.now(),
     });
   const recovered = await out.during('Recovering', recoverDirectory(lock, { ...owner, now: Date.now, record }));
