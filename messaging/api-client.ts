@@ -63,6 +63,8 @@ export interface RequestOptions {
   readonly attemptMs?: number;
   /** Id to reuse when the caller repeats an earlier request. Default: a new id. */
   readonly requestId?: string;
+  /** False: makes one attempt only, and fails with its error. */
+  readonly retry?: boolean;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
   /** Called with the failure of each attempt that may be repeated. */
@@ -227,8 +229,9 @@ export function createApiClient(
         if (isTimeout) timeouts += 1;
         if (cause === undefined || !isTimeout || leftMs >= fairAttemptMinMs) cause = error;
         isUncertain ||= apiVerbs[verb].changes && error instanceof QuorateError && unanswered.has(error.code);
-        if (given.signal?.aborted === true || performance.now() + wait >= deadline) {
-          const explained = given.signal?.aborted === true ? error : await explain(cause, verb);
+        const isLast = given.retry === false || given.signal?.aborted === true;
+        if (isLast || performance.now() + wait >= deadline) {
+          const explained = isLast ? error : await explain(cause, verb);
           throw isUncertain ? mayBeDone(explained, requestId) : explained;
         }
         // The old leader's refusal may arrive after the new leader was announced. Retry without a wait then too.

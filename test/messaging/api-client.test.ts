@@ -16,6 +16,16 @@ const cluster = 'test';
 const shortestLateWaitMs = 125;
 const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 
+test('with `retry: false`, a request is sent once, however long its timeout is', async (t) => {
+  const connection = await openConnection({ servers: [(await startNatsServer()).url], name: 'client' });
+  t.teardown(() => connection.close());
+  let attempts = 0;
+  const options = { retry: false, timeoutMs: 3_600_000, onRetry: () => void attempts++ };
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  await t.throwsAsync(client.request('members.list', {}, options), { code: 'no-responders' });
+  t.is(attempts, 1);
+});
+
 test('a client that waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
