@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestCluster } from '../support/cluster.js';
 import type { NatsServer } from '../support/nats.js';
 import { tailOf } from '../support/process.js';
+import type { SlowDisks } from '../support/slow-disk.js';
 import { eventually } from '../support/wait.js';
 import type { NatsCluster } from './nats-cluster.js';
 import type { Fault, FaultKind } from './plan.js';
@@ -12,6 +13,8 @@ import type { RouteProxy } from './route-proxy.js';
 export interface Targets {
   readonly cluster: TestCluster;
   readonly nats: NatsCluster;
+  /** Undefined where syncs cannot be delayed. */
+  readonly disks: SlowDisks | undefined;
   /** Controllers that should be running: members, and joining candidates. Changes with joins and removals. */
   readonly controllers: Set<string>;
 }
@@ -95,6 +98,8 @@ class Injector {
         if (route === undefined) return this.#count(fault.kind, 'skipped');
         return await this.#break(fault, [route.name], () => breakRoute(route.proxy, fault));
       }
+      case 'slow-disk':
+        return await this.#slowDown(fault);
       case 'transfer':
         return await this.#ask(fault, async ({ cluster }) => {
           await cluster.api.request('operation.start', { workflow: 'transfer' }, { timeoutMs: transferTimeoutMs });
@@ -156,6 +161,19 @@ class Injector {
     await Promise.all(ids.map((id) => (signal === 'SIGTERM' ? cluster.stop(id) : cluster.kill(id))));
     await sleep(downMs);
     await Promise.all(ids.map((id) => cluster.restart(id)));
+  }
+
+  /** The controller stays free for other faults, so that it may be killed in the middle of a slow sync. */
+  async #slowDown(fault: Fault): Promise<void> {
+    const { cluster, disks } = this.#targets;
+    const id = this.#controllerFor(fault);
+    if (id === undefined || disks === undefined) return this.#count(fault.kind, 'skipped');
+    const pid = cluster.node(id).process?.pid;
+    await this.#break(fault, [`the disk of ${id}`], async () => {
+      disks.set(pid, Math.round(fault.lastsMs / 5));
+      await sleep(fault.lastsMs);
+      disks.set(pid, 0);
+    });
   }
 
   async #pause(ids: readonly string[], pausedMs: number): Promise<void> {

@@ -13,7 +13,7 @@ const values = readOptions(
   {
     command: 'npm run chaos:lanes',
     purpose:
-      'Breaks each connection of the leader alone, fills disks, and pauses and restarts nats-servers, while clients write.',
+      'Breaks each connection of the leader alone, fills and slows disks, breaks logs and mounts, and pauses and restarts nats-servers, while clients write.',
     examples: [
       ['', 'all faults, each for 8 s'],
       ['--only bulk', 'one of the three connections'],
@@ -23,7 +23,8 @@ const values = readOptions(
   {
     only: {
       type: 'string',
-      describe: 'control, bulk or service; disks: full ones; rolling: three nats-servers restarted in turn',
+      describe:
+        'control, bulk or service; disks: full ones; machine: slow syncs, broken logs and mounts; rolling: three nats-servers restarted in turn',
     },
     seconds: { type: 'string', number: 'any', default: '8', describe: 'how long each fault lasts' },
     pauses: { type: 'string', number: 'whole', default: '10', describe: 'how often the nats-server is paused' },
@@ -35,10 +36,11 @@ const values = readOptions(
 );
 
 const load = { writers: Number(values.writers), bytes: Number(values.bytes) };
+const faultMs = Number(values.seconds) * 1_000;
 const program = values.program === undefined ? {} : { program: values.program };
 
 async function breakLanes(): Promise<boolean> {
-  const lanes = await startLanes({ load, faultMs: Number(values.seconds) * 1_000, ...program, say });
+  const lanes = await startLanes({ load, faultMs, ...program, say });
   try {
     if (Number(values.pauses) > 0) await lanes.pauseServer(Number(values.pauses), Number(values.paused) * 1_000);
     for (const lane of laneNames.filter((each) => values.only === undefined || each === values.only))
@@ -51,15 +53,15 @@ async function breakLanes(): Promise<boolean> {
   }
 }
 
-function fillDisks(): boolean {
+/** Runs a script in a mount namespace of its own. */
+function runWithMounts(name: string, given: readonly (string | number)[]): boolean {
   const namespace = ownMounts();
   if (namespace === undefined) {
-    say('full disks: left out, because this system allows no file systems of our own');
+    say(`${name}: left out, because this system allows no file systems of our own`);
     return true;
   }
-  const script = fileURLToPath(new URL('./disks.js', import.meta.url));
-  const given = [load.writers, load.bytes, Number(values.seconds) * 1_000].map(String);
-  const command = [...namespace, process.execPath, script, ...given, ...Object.values(program)];
+  const script = fileURLToPath(new URL(`./${name}.js`, import.meta.url));
+  const command = [...namespace, process.execPath, script, ...given.map(String), ...Object.values(program)];
   return spawnSync('unshare', command, { stdio: 'inherit' }).status === 0;
 }
 
@@ -72,7 +74,8 @@ async function restartServers(): Promise<boolean> {
 const isAsked = (part: string): boolean => values.only === undefined || values.only === part;
 const wentWell = [
   ...(laneNames.some(isAsked) ? [await breakLanes()] : []),
-  ...(isAsked('disks') ? [fillDisks()] : []),
+  ...(isAsked('disks') ? [runWithMounts('disks', [load.writers, load.bytes, faultMs])] : []),
+  ...(isAsked('machine') ? [runWithMounts('machine', [faultMs, ''])] : []),
   ...(isAsked('rolling') ? [await restartServers()] : []),
 ];
 process.exitCode = wentWell.every((well) => well) ? 0 : 1;

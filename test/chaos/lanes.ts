@@ -69,13 +69,14 @@ export async function startLanes({ load, faultMs, program, say }: LanesOptions):
 
 export const say = (line: string): void => console.log(`${new Date().toISOString().slice(11, 19)}  ${line}`);
 
-export const describe = ({ longestMs, unnoticedMs, acknowledged }: Silence): string =>
-  `no write for ${Math.round(longestMs)} ms, ${Math.round(unnoticedMs)} ms of it while healthy; ${acknowledged} acknowledged`;
+export const describe = ({ longestMs, unnoticedMs, falseAlarmMs, acknowledged }: Silence): string =>
+  `no write for ${Math.round(longestMs)} ms, ${Math.round(unnoticedMs)} ms of it while healthy; writes for ${Math.round(falseAlarmMs)} ms while none were reported; ${acknowledged} acknowledged`;
 
-function worseOf(one: Silence, other: Silence): Silence {
+export function worseOf(one: Silence, other: Silence): Silence {
   return {
     longestMs: Math.max(one.longestMs, other.longestMs),
     unnoticedMs: Math.max(one.unnoticedMs, other.unnoticedMs),
+    falseAlarmMs: Math.max(one.falseAlarmMs, other.falseAlarmMs),
     acknowledged: one.acknowledged + other.acknowledged,
   };
 }

@@ -18,6 +18,8 @@ export const faultKinds = {
   'cut-route': { lastsMs: [100, 3_000], weight: 5 },
   /** Nothing passes, one way or both ways, and comes late. */
   'stall-route': { lastsMs: [100, 3_000], weight: 5 },
+  /** Each sync of a controller takes a fifth of this time. The fault ends early for a process that another fault kills. */
+  'slow-disk': { lastsMs: [500, 3_000], weight: 4 },
   transfer: { lastsMs: [0, 0], weight: 8 },
   snapshot: { lastsMs: [0, 0], weight: 3 },
 } as const satisfies Record<string, { readonly lastsMs: readonly [number, number]; readonly weight: number }>;

@@ -9,6 +9,7 @@ import { openConnection } from '../../messaging/nats/connection.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { tailOf } from '../support/process.js';
 import { type Random, seededRandom } from '../support/random.js';
+import { slowDisks } from '../support/slow-disk.js';
 import { type Clients, type History, startClients } from './clients.js';
 import { carryOut, type FaultReport, type Targets } from './faults.js';
 import { judge } from './judge.js';
@@ -54,7 +55,9 @@ const pageSize = 1_000;
 export async function startChaos(seed: number, say: (line: string) => void): Promise<Chaos> {
   const random = seededRandom(seed);
   const nats = await startNatsCluster(natsServerCount);
+  const disks = slowDisks();
   const cluster = await startCluster({
+    env: disks?.env,
     controllers: controllerCount,
     natsUrl: nats.urls.join(','),
     name: 'chaos',
@@ -74,6 +77,7 @@ export async function startChaos(seed: number, say: (line: string) => void): Pro
   const world: World = {
     cluster,
     nats,
+    disks,
     apis,
     random,
     say,

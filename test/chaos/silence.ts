@@ -1,6 +1,6 @@
 /**
  * Watches the cluster from outside: clients write all the time, while its health is judged as by `quorate status`. The
- * figure is the longest time in which no write was acknowledged while the status said "Healthy".
+ * figures are the longest times in which the status was wrong: "Healthy" without writes, and "no writes" with them.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../console/cli/commands/cluster/cluster-view.js';
@@ -12,6 +12,8 @@ export interface Silence {
   readonly longestMs: number;
   /** The longest part of such a time in which the status said "Healthy". */
   readonly unnoticedMs: number;
+  /** Longest time from one acknowledged write to a later one in which the status said all along that none are taken. */
+  readonly falseAlarmMs: number;
   readonly acknowledged: number;
 }
 
@@ -26,6 +28,8 @@ export interface Observer {
 export interface Load {
   readonly writers: number;
   readonly bytes: number;
+  /** Pause of each writer between two writes; default none. */
+  readonly pauseMs?: number;
 }
 
 const lookEveryMs = 50;
@@ -35,7 +39,7 @@ const tagBytes = 1_000;
 export async function observe(
   servers: readonly string[],
   cluster: string,
-  { writers, bytes }: Load,
+  { writers, bytes, pauseMs }: Load,
 ): Promise<Observer> {
   const connection = await openConnection({ servers, name: 'observer' });
   const client = createApiClient({ connection, cluster, from: 'observer' });
@@ -47,11 +51,19 @@ export async function observe(
   let stopped = false;
   let lastAt = performance.now();
   let blindSince = lastAt;
-  let found = { longestMs: 0, unnoticedMs: 0, acknowledged: 0 };
+  /** The first acknowledgement since the status began to say that no writes are taken. */
+  let contradictedAt: number | undefined;
+  let found = { longestMs: 0, unnoticedMs: 0, falseAlarmMs: 0, acknowledged: 0 };
 
-  const look = (): void => {
+  const look = (isAcknowledged = false): void => {
     const now = performance.now();
-    if (follower.view().health.level !== 'ok') blindSince = now;
+    const { level, takesWrites } = follower.view().health;
+    if (level !== 'ok') blindSince = now;
+    if (takesWrites !== false) contradictedAt = undefined;
+    else if (isAcknowledged) {
+      contradictedAt ??= now;
+      found.falseAlarmMs = Math.max(found.falseAlarmMs, now - contradictedAt);
+    }
     found.longestMs = Math.max(found.longestMs, now - lastAt);
     found.unnoticedMs = Math.max(found.unnoticedMs, now - Math.max(lastAt, blindSince));
   };
@@ -61,10 +73,11 @@ export async function observe(
       const id = `w${writer}-${count}`;
       try {
         await api.request('model.create', { kind: 'service', id, name: id, tags }, { timeoutMs: patienceMs });
-        look();
+        look(true);
         lastAt = performance.now();
         found.acknowledged += 1;
         acknowledged.add(id);
+        if (pauseMs !== undefined) await sleep(pauseMs);
       } catch {
         await sleep(lookEveryMs);
       }
@@ -78,7 +91,7 @@ export async function observe(
     take() {
       look();
       const taken = found;
-      found = { longestMs: 0, unnoticedMs: 0, acknowledged: 0 };
+      found = { longestMs: 0, unnoticedMs: 0, falseAlarmMs: 0, acknowledged: 0 };
       lastAt = blindSince = performance.now();
       return taken;
     },

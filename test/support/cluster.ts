@@ -48,6 +48,8 @@ export interface Launch {
   readonly env?: Readonly<Record<string, string>>;
   /** Program of another build. */
   readonly main?: string;
+  /** A file or pipe for its log. */
+  readonly stderrTo?: string;
 }
 
 /** One controller or router. Its directory stays the same over restarts. */
@@ -149,9 +151,9 @@ function managedProcess(
     logs: () => started.map((process) => process.logs()).join(''),
     async start(once = []) {
       this.startedAt = Date.now();
-      const { main = quorateMain, env: more } = this.launch;
+      const { main = quorateMain, env: more, stderrTo } = this.launch;
       const args = [main, ...argumentsFor(dataDirectory), ...once];
-      started.push(await startProcess(process.execPath, args, { name: id, env: { ...env, ...more } }));
+      started.push(await startProcess(process.execPath, args, { name: id, env: { ...env, ...more }, stderrTo }));
     },
   };
 }

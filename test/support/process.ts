@@ -15,6 +15,8 @@ export interface ProcessOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Text for standard input. Default: empty. */
   readonly input?: string;
+  /** A file or pipe for standard error, which the handle then does not show. */
+  readonly stderrTo?: string | undefined;
 }
 
 export interface ExitStatus {
@@ -73,6 +75,7 @@ function spawnIntoFiles(
   directory: string,
 ): ChildProcess {
   const files = ['stdout', 'stderr'].map((stream) => openSync(path.join(directory, stream), 'a'));
+  if (options.stderrTo !== undefined) files.splice(1, 0, openSync(options.stderrTo, 'a'));
   try {
     const input = options.input === undefined ? 'ignore' : 'pipe';
     const child = spawn(command, args, {
