@@ -1,10 +1,12 @@
 /** Errors of the operating system get a code, a cause and a remedy, also where SQLite hides them. */
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { toQuorateError } from '../../messaging/errors.js';
 import { openDatabase, toStorageError } from '../../node/storage/database.js';
 import { raftSchema } from '../../node/storage/schema.js';
 import { Database } from '../../node/storage/sqlite.js';
+import { ownMounts, startInOwnMounts } from '../support/small-disk.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 test('behind a general error of SQLite, a trial write finds the cause', (t) => {
@@ -21,6 +23,15 @@ test('behind a general error of SQLite, a trial write finds the cause', (t) => {
     t.regex(error.message, new RegExp(`^/data: .+ \\(${systemCode}\\)$`));
     t.regex(error.remedy, remedy);
   }
+});
+
+const withMounts = ownMounts() === undefined ? test.skip : test;
+
+withMounts('an intact directory on a disk without inodes, or on a read-only one, is not called damaged', async (t) => {
+  const child = await startInOwnMounts(fileURLToPath(new URL('./read-only-child.js', import.meta.url)));
+  await child?.waitForExit();
+  const thrice = (code: string): readonly string[] => [code, code, code];
+  t.is(child?.logs().trim(), JSON.stringify([thrice('storage-full'), thrice('read-only-disk')]));
 });
 
 test('databases ask macOS for syncs that reach the medium', (t) => {

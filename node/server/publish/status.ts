@@ -239,7 +239,10 @@ export class StatusPublisher {
     this.#publish = (sequence) => {
       if (connection.isClosed() || connection.isDraining()) return;
       const status = build(sequence);
-      connection.publish(subjects.status(node), JSON.stringify(status));
+      const text = JSON.stringify(status);
+      // Below this limit the library throws. The alarm `nats-max-payload` is then in the log and in the metrics.
+      if (Buffer.byteLength(text) <= (connection.info?.max_payload ?? Number.POSITIVE_INFINITY))
+        connection.publish(subjects.status(node), text);
       onPublished(status);
     };
     this.#stopTimer = clock.every(publishEveryMs, () => this.now());

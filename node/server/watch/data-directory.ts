@@ -2,11 +2,12 @@
  * Watches the data directory for faults that no write reports: files that were deleted or replaced while they are open, a disk
  * that became read-only under an idle controller, and a lack of inodes or file descriptors.
  */
-import { accessSync, closeSync, constants, openSync, statfsSync } from 'node:fs';
+import { closeSync, openSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { DirectoryStorage } from '../../storage/index.js';
+import { type DirectoryStorage, raftFileName } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 
@@ -76,8 +77,8 @@ export class DataDirectoryWatch {
 
 function problemOf(directory: string): QuorateError | undefined {
   try {
-    accessSync(directory, constants.W_OK);
-    closeSync(openSync(directory, 'r'));
+    // Opening for writing shows a disk that the kernel has stopped, without a write. SQLite holds no lock on this file.
+    closeSync(openSync(join(directory, `${raftFileName}-wal`), 'r+'));
     const { files, ffree } = statfsSync(directory);
     // Some file systems have no fixed number of inodes, and report zero for both.
     if (files === 0 || ffree > 0) return undefined;

@@ -6,7 +6,6 @@ import {
   fsyncSync,
   lchownSync,
   lstatSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readSync,
@@ -16,7 +15,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
+import { makeDirectory } from '../../../messaging/make-directory.js';
 
 /** Syncs the contents of a file to disk. */
 export function syncFile(path: string): void {
@@ -48,10 +48,14 @@ const trialBytes = 64 << 10;
  */
 export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
   const path = join(folder, `.room-${process.pid}`);
+  const descriptors: number[] = [];
   try {
     try {
       writeFileSync(path, Buffer.alloc(trialBytes));
+      // A database needs one descriptor for each of its files.
+      while (descriptors.length < sideFiles.length) descriptors.push(openSync(path, 'r'));
     } finally {
+      for (const descriptor of descriptors) closeSync(descriptor);
       if (existsSync(path)) rmSync(path, { force: true });
     }
     return undefined;
@@ -62,9 +66,8 @@ export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
 
 /** Creates a folder with any missing parents, and syncs their names. Returns the first folder that was created. */
 export function makeFolder(path: string): string | undefined {
-  const made = mkdirSync(path, { recursive: true, mode: 0o700 });
-  if (made === undefined) return undefined;
-  for (let folder = resolve(path); folder.length >= resolve(made).length; folder = dirname(folder)) {
+  const made = makeDirectory(path, 0o700);
+  for (const folder of made) {
     try {
       syncFolder(dirname(folder));
     } catch (error) {
@@ -72,7 +75,7 @@ export function makeFolder(path: string): string | undefined {
       if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
     }
   }
-  return made;
+  return made[0];
 }
 
 export function sizeOf(path: string): number {

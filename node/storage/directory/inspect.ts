@@ -18,6 +18,7 @@ import {
   type Schema,
   schemaVersionOf,
   tableNames,
+  toStorageError,
 } from '../database.js';
 import { stagingFolderName } from '../exchange/install.js';
 import { blankHardState, mayDrop } from '../log/log-rules.js';
@@ -126,6 +127,7 @@ function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelF
       tableNames(database).has('entries') ? damagedEntriesOf(database, point.index, lastIndex) : [],
     );
   } catch (error) {
+    throwIfOfTheMachine(error, join(directory, raftFileName));
     return { ...raft, damage: [...raft.damage, sentenceOf(error)] };
   }
   const [first] = damaged;
@@ -267,7 +269,13 @@ const isOfTheMachine: ReadonlySet<string> = new Set<ErrorCode>([
   'storage-full',
   'too-many-files',
   'out-of-memory',
+  'disk-failed',
 ]);
+
+function throwIfOfTheMachine(error: unknown, path: string): void {
+  const failure = toQuorateError(toStorageError(error, path));
+  if (isOfTheMachine.has(failure.code)) throw failure;
+}
 
 /** Checks that both databases share: existence, owner, version, structure and tables. */
 function inspectDatabase<
@@ -283,7 +291,7 @@ function inspectDatabase<
   try {
     return reading(path, (database) => inspectOpen(database, schema, thorough, blank, read));
   } catch (error) {
-    if (isOfTheMachine.has(toQuorateError(error).code)) throw error;
+    throwIfOfTheMachine(error, path);
     return { ...blank, schema: 'current', damage: [sentenceOf(error)] };
   }
 }

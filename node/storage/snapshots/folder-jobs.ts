@@ -1,17 +1,8 @@
 /** The jobs of the process that works in a backup folder; see `backup-folder.ts`. Any call here may block for ever. */
-import {
-  closeSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toQuorateError, type WireError } from '../../../messaging/errors.js';
+import { makeDirectory } from '../../../messaging/make-directory.js';
 import { sizeOf, syncFolder } from '../directory/files.js';
 import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';
@@ -29,7 +20,7 @@ const copyBytes = 1 << 20;
 export const folderJobs = {
   /** The file system of the folder and its names; null if the folder is missing and may not be created. */
   look(folder: string, mayCreate: boolean): { readonly device: number; readonly names: readonly string[] } | null {
-    if (mayCreate) mkdirSync(folder, { recursive: true });
+    if (mayCreate) makeDirectory(folder);
     const found = statSync(folder, { throwIfNoEntry: false });
     return found === undefined ? null : { device: found.dev, names: namesIn(folder) };
   },

@@ -10,7 +10,7 @@
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { positionSchema, timelineSchema } from '../../../messaging/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import { applicationIdOf, type Connection, openReadOnly, schemaVersionOf, tableNames } from '../database.js';
@@ -102,6 +102,8 @@ export function inspectSnapshot(path: string): SnapshotFile {
   } catch (error) {
     if (error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema'))
       throw error;
+    // These say nothing about the file, which must not be discarded as damaged.
+    if (['too-many-files', 'out-of-memory'].includes(toQuorateError(error).code)) throw error;
     throw invalid(path, error instanceof Error ? error.message : String(error), error);
   }
 }

@@ -1,7 +1,8 @@
 /** `quorate router`: runs the reference router. */
-import { mkdirSync } from 'node:fs';
+
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { makeDirectory } from '../../../../messaging/make-directory.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/text/log-line.js';
 import { softwareVersion } from '../../../../messaging/version.js';
@@ -62,7 +63,7 @@ export const routerCommand = defineCommand({
   ],
   async run(context, given) {
     const { servers, ...credentials } = connectionOptions(given);
-    mkdirSync(given.dataDirectory, { recursive: true });
+    makeDirectory(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
       const log = routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel);
       const expiry = new ExpiryWatch({
