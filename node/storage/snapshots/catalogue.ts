@@ -1,5 +1,5 @@
 /** Lists the snapshots in a folder from their manifests, without reading the files whole. */
-import { readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toQuorateError } from '../../../messaging/errors.js';
@@ -25,7 +25,9 @@ export async function listSnapshots(folder: string, onEach?: () => void): Promis
   const found: CataloguedSnapshot[] = [];
   for (const { name, sizeBytes } of filesIn(folder)) {
     const path = join(folder, name);
-    found.push({ path, name, sizeBytes, ...manifestOf(path) });
+    const read = manifestOf(path);
+    // A schedule may have deleted an old backup since the folder was read.
+    if (read.manifest !== null || existsSync(path)) found.push({ path, name, sizeBytes, ...read });
     onEach?.();
     // Each takes about a millisecond.
     await nextTurn();

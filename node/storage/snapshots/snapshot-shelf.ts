@@ -61,7 +61,8 @@ export class SnapshotShelf {
     const createdAt = now();
     const name = `${clusterName}-${nodeId}-e${position.timeline.epoch}-${position.indexType}${position.index}-${fileTime(createdAt)}.snapshot`;
     const target = path === undefined ? join(directory, snapshotsFolderName, name) : resolve(path);
-    const author = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin, sequence };
+    const described = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin };
+    const author = sequence === undefined ? described : { ...described, sequence };
     const copyTo = this.#lostModel();
     // This may create the data directory again, which must stay private.
     if (copyTo !== undefined) makeFolder(dirname(target));
