@@ -206,7 +206,7 @@ class FileStorage implements DirectoryStorage {
   }
 
   lostFile(): string | null {
-    return this.#openFiles.lost();
+    return this.#closed ? null : this.#openFiles.lost();
   }
 
   #noteOpen(database: string): void {
