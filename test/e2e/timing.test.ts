@@ -5,8 +5,8 @@ import { heard } from '../../messaging/health/members.js';
 import { startCluster } from '../support/cluster.js';
 import { untilHealth } from '../support/health.js';
 
-/** More statuses than pass between two proofs of an idle follower, at any timing. */
-const idleStatuses = 5;
+/** Number of different seconds in which a status is judged: more than pass between two proofs of an idle follower. */
+const idleSeconds = 6;
 
 for (const [timeout, heartbeat] of [
   ['200ms', '50ms'],
@@ -29,8 +29,8 @@ for (const [timeout, heartbeat] of [
       // A busy machine may cause an election, but never one of these.
       for (const { code, sentence } of reasons)
         if (['not-acknowledging', 'contact-slow', 'no-writes'].includes(code)) wrong.add(sentence);
-      seen.add(all.get('n1')?.sequence ?? 0);
-      return seen.size > idleStatuses;
+      seen.add(Math.floor((all.get('n1')?.at ?? 0) / 1_000));
+      return seen.size > idleSeconds;
     }, 'some statuses of the idle cluster');
     t.deepEqual([...wrong], []);
 
