@@ -39,6 +39,8 @@ class Table {
   readonly #lines = new Map<string, number>();
   /** Rows that repeat the header, as in files that were appended to each other. */
   readonly #repeatedHeaders: number[] = [];
+  /** Rows with fewer cells than the header. Either the last cells are empty, or a missing one has shifted the others. */
+  readonly #shortRows: number[] = [];
   /** The last row, if it could be a row of totals. */
   #sum: { readonly line: number; readonly name: string } | null = null;
 
@@ -97,6 +99,7 @@ class Table {
       else given[meaning.what] = text;
     }
     this.#add(line, given, tags, spec);
+    if (cells.length < this.#header.titles.findLastIndex((title) => title !== '') + 1) this.#shortRows.push(line);
   }
 
   /** Whether the row repeats the header. Any other header is refused, because the columns below it would be misread. */
@@ -212,7 +215,6 @@ class Table {
         'Delete it. If it is an entity, move it up, or add a column `kind`.',
       );
     const { line, separator, titles, meanings } = this.#header;
-    const repeated = this.#repeatedHeaders.map((each) => `line ${each} repeats the header, and is skipped`);
     const columns = titles.flatMap((title, at) => {
       const meaning = meanings[at] ?? null;
       if (title === '') return [];
@@ -226,7 +228,11 @@ class Table {
       wanted: this.#wanted,
       leftOut: [],
       changed: this.#changed,
-      notes: [...columns, ...repeated],
+      notes: [
+        ...columns,
+        ...linesNote('the header is repeated, and skipped', this.#repeatedHeaders),
+        ...linesNote('there are fewer cells than columns, so the last columns are read as empty', this.#shortRows),
+      ],
       entitiesSha256: null,
     };
   }
@@ -234,6 +240,14 @@ class Table {
   #refuse(line: number, problem: string, remedy: string): never {
     throw invalidImport(`${this.#where}: line ${line}: ${problem}`, remedy);
   }
+}
+
+const linesNamedMax = 10;
+
+function linesNote(what: string, lines: readonly number[]): readonly string[] {
+  if (lines.length === 0) return [];
+  const more = lines.length > linesNamedMax ? `, and ${lines.length - linesNamedMax} more` : '';
+  return [`${lines.length === 1 ? 'line' : 'lines'} ${lines.slice(0, linesNamedMax).join(', ')}${more}: ${what}`];
 }
 
 /** How spreadsheets save numbers of more than eleven digits, such as serial numbers. */

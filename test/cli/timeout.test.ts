@@ -16,21 +16,35 @@ import { temporaryDirectory } from '../support/temporary-directory.js';
 /** Far below the minutes that these commands may take while they make progress. */
 const endsWithinMs = 20_000;
 
-test('commands end when the controller freezes, before or during their work', async (t) => {
-  const cluster = await startCluster({ controllers: 1 });
+test('commands end when the controllers freeze, before or during their work', async (t) => {
+  const cluster = await startCluster({ controllers: 3 });
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name, QUORATE_TIMEOUT: '2s' };
   const file = path.join(temporaryDirectory('import'), 'services.csv');
   writeFileSync(file, ['kind,name', ...Array.from({ length: 30_000 }, (_, at) => `service,s${at}`)].join('\n'));
+  const [follower = ''] = await cluster.followers();
+  const { stdout: operation } = await callQuorate(['upgrade', follower, '--yes', '--detach', '--timeout', '30s'], {
+    env,
+  });
+  const following = await startQuorate(['operations', 'watch', operation.trim()], { env });
+  await following.waitForLog('Upgrade');
   const importing = await startQuorate(['import', file, '--yes'], { env });
   while ((await callQuorate(['model', 'get', 'service', 's0'], { env })).code !== 0 && importing.isRunning())
     await sleep(20);
-  cluster.pause('n1');
-  const lines = ['members promote n1 --dry-run', 'snapshot create --node n1', 'model undo abcd --yes', 'export'];
+  for (const id of ['n1', 'n2', 'n3']) cluster.pause(id);
+  const lines = [
+    'members promote n1 --dry-run',
+    'snapshot create --node n1',
+    'model undo abcd --yes',
+    'export',
+    'upgrade --yes',
+  ];
   const ended = await Promise.all(lines.map((line) => callQuorate(line.split(' '), { env, timeoutMs: endsWithinMs })));
   for (const [at, { code, stderr }] of ended.entries()) t.is(code, 1, `${lines[at]}: ${stderr}`);
   t.is((await importing.waitForExit(endsWithinMs)).code, 1);
   t.regex(importing.stderr(), /the import stopped after \d+ of 30000/);
-  cluster.resume('n1');
+  t.is((await following.waitForExit(endsWithinMs)).code, 1);
+  t.regex(following.stderr(), /the outcome of the operation \S+ is not known/);
+  for (const id of ['n1', 'n2', 'n3']) cluster.resume(id);
 });
 
 test('long work is awaited beyond the timeout while its controller answers', async (t) => {

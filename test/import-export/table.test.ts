@@ -65,7 +65,11 @@ test('a repeated header is skipped and named; numbers that are clear are read', 
     wanted.map(({ spec }) => spec['cost']),
     [12_000, 5, 7],
   );
-  t.true(notes.includes('line 3 repeats the header, and is skipped'));
+  t.true(notes.includes('line 3: the header is repeated, and skipped'));
+  t.regex(
+    `${read('name,street,disabled\na,x,no\nb,yes', 'router').notes}`,
+    /line 3: there are fewer cells than columns/,
+  );
   t.is(read('kind,id,name\nservice,id,name\nservice,total,total').wanted.length, 2, 'rows with a kind are entities');
 });
 

@@ -230,12 +230,12 @@ async function gather(
     ['history.json', () => historyOf(client)],
     ['changes.json', () => lastChanges(client)],
   ];
-  for (const [name, read] of parts) {
-    try {
-      bundle.addJson(name, await out.during(`Reading ${name}`, read()));
-    } catch (error) {
-      bundle.miss(name, error);
-    }
+  // All parts are read at the same time, so that a cluster that does not answer costs one timeout, not one for each part.
+  const results = await out.during('Asking the controllers', Promise.allSettled(parts.map(([, read]) => read())));
+  for (const [at, [name]] of parts.entries()) {
+    const result = results[at];
+    if (result?.status === 'fulfilled') bundle.addJson(name, result.value);
+    else bundle.miss(name, result?.reason);
   }
   const left = given.listenMs - (performance.now() - began);
   if (left > 0)

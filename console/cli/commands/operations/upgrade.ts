@@ -1,4 +1,6 @@
 /** `quorate upgrade`: guides the operator through upgrading the members one after the other, and verifies each. */
+
+import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
 import { softwareVersion } from '../../../../messaging/version.js';
@@ -36,9 +38,11 @@ export const upgradeCommand = defineCommand({
     if (given.understood !== undefined)
       throw usageError('--i-understand needs an ID', 'Name the member, or leave --i-understand out: --yes is enough.');
     if (given.detach) throw usageError('--detach needs an ID', 'Name the member; one is upgraded at a time.');
-    const older = await withSession(context, given, async ({ client }) =>
-      olderMembers(await out.during('Asking the controllers', readCluster(client, given.cluster))),
+    const view = await withSession(context, given, ({ client }) =>
+      out.during('Asking the controllers', readCluster(client, given.cluster)),
     );
+    if (view.rows.length === 0) throw new QuorateError('no-responders');
+    const older = olderMembers(view);
     if (older.length === 0) {
       out.note(`All members that are heard run version ${softwareVersion}.`);
       return 0;
