@@ -99,6 +99,11 @@ test('text is what was typed: without the end of its line, and with its zeros', 
   t.is(resolve({ file: 'cluster: demo\u00a0' }).cluster, 'demo');
 });
 
+test('null, hexadecimal numbers and merge keys are read in a config file as YAML defines them', (t) => {
+  t.like(resolve({ file: 'cluster: NULL\nsection: { limit: 0x8 }' }), { cluster: 'default', limit: 8 });
+  t.like(resolve({ file: '<<: { cluster: base, section: { limit: 2 } }\ncluster: own' }), { cluster: 'own', limit: 2 });
+});
+
 test('lists: commas, repeated flags, YAML lists', (t) => {
   t.deepEqual(resolve({ flags: { names: 'a, b' } }).names, ['a', 'b']);
   t.deepEqual(resolve({ flags: { names: ['a,b', 'c'] } }).names, ['a', 'b', 'c']);

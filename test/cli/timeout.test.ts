@@ -3,10 +3,12 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
+import { readCluster } from '../../console/cli/commands/cluster/cluster-view.js';
 import { withPatience } from '../../console/cli/commands/patience.js';
 import { createApiClient } from '../../messaging/api-client.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { statusOf } from '../console/fixtures.js';
 import { callQuorate } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { startNatsServer } from '../support/nats.js';
@@ -45,6 +47,19 @@ test('commands end when the controllers freeze, before or during their work', as
   t.is((await following.waitForExit(endsWithinMs)).code, 1);
   t.regex(following.stderr(), /the outcome of the operation \S+ is not known/);
   for (const id of ['n1', 'n2', 'n3']) cluster.resume(id);
+});
+
+test('a controller that is the only one and answers late, as on a slow disk, is heard', async (t) => {
+  const connection = await openConnection({ name: 'test', servers: [(await startNatsServer()).url] });
+  t.teardown(() => connection.close());
+  const syncMs = 1_000;
+  connection.subscribe(subjectsOf('c').api('all', 'ann', 'status.get'), {
+    callback: (_error, message) => {
+      setTimeout(() => message.respond(JSON.stringify({ v: 1, ok: true, node: 'n1', result: statusOf('n1') })), syncMs);
+    },
+  });
+  const { facts } = await readCluster(createApiClient({ connection, cluster: 'c', from: 'ann' }), 'c');
+  t.deepEqual([...facts.nodes.keys()], ['n1']);
 });
 
 test('long work is awaited beyond the timeout while its controller answers', async (t) => {

@@ -12,6 +12,8 @@ import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/schemas/ap
 const looksPerTimeout = 4;
 /** Lets a request that ends at the timeout by itself report its own, more precise error. */
 const graceMs = 600;
+/** A short timeout must not make a recovery overlook a survivor that answers late. */
+const collectMinMs = 1_500;
 
 /**
  * A sign of progress is the answer to any other request. For work that one controller does before it answers, the status of that
@@ -40,6 +42,7 @@ export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
 
   return {
     ...client,
+    collectStatus: (waitMs, heard) => client.collectStatus(Math.min(waitMs, Math.max(timeoutMs, collectMinMs)), heard),
     async request(verb, params, options = {}) {
       const mayTakeLong = takesLong(verb) || (options.timeoutMs ?? 0) > timeoutMs;
       if (!mayTakeLong) {

@@ -1,4 +1,5 @@
 /** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { type Health, judgeHealth } from '../../../../messaging/health/judge.js';
 import {
@@ -21,12 +22,26 @@ export interface ClusterView {
 
 /** Controllers answer within a round trip; those that need longer count as absent. */
 const collectMs = 500;
+/** A standalone controller on a slow disk answers only between two syncs, each of which may take two seconds. */
+const firstAnswerMaxMs = 3_000;
 const operationsMax = 5;
 /** A leader without a quorum does not answer this request, so show the status without operations after this time. */
 const operationsMaxMs = 1_000;
 
 export async function readCluster(client: ApiClient, cluster: string): Promise<ClusterView> {
-  return viewOf(factsOf(await client.collectStatus(collectMs), cluster));
+  return viewOf(factsOf(await collectStatuses(client), cluster));
+}
+
+/** Waits longer only while no controller has answered. If nobody listens at all, NATS says so at once. */
+async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
+  const found = new Map<string, NodeStatus>();
+  const first = Promise.withResolvers<void>();
+  const collecting = client.collectStatus(firstAnswerMaxMs, (status) => {
+    found.set(status.node, status);
+    first.resolve();
+  });
+  await Promise.race([collecting, Promise.all([first.promise, sleep(collectMs)])]);
+  return [...found.values()].sort((one, other) => (one.node < other.node ? -1 : 1));
 }
 
 /** Turns statuses that were collected just now into facts for judging the cluster's health. */
