@@ -65,6 +65,8 @@ export interface RequestOptions {
   readonly requestId?: string;
   /** False: makes one attempt only, and fails with its error. */
   readonly retry?: boolean;
+  /** For a later change of one command, numbered with `nthRequestId`: the id of the first. Undo treats them as one. */
+  readonly partOf?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
   /** Called with the failure of each attempt that may be repeated. */
@@ -204,7 +206,7 @@ export function createApiClient(
     const deadline = performance.now() + (given.timeoutMs ?? options.timeoutMs ?? defaultTimeoutMs);
     // The lowest protocol version that has this verb, so that older controllers accept the message.
     const requestId = given.requestId ?? newRequestId();
-    const body = JSON.stringify({ v: sinceOf(verb), requestId, origin: options.origin, params });
+    const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf: given.partOf, origin: options.origin, params });
     const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
     /** True once an attempt got no answer: a controller may have carried it out. */
     let isUncertain = false;

@@ -38,6 +38,18 @@ export const featureGates = {
     since: 4,
     summary: 'The log holds changes of entities as JSON, which members read faster.',
   },
+  'lasting-journal': {
+    since: 5,
+    summary: 'The journal survives a new timeline, and records which changes one command made.',
+  },
+  'router-adoption': {
+    since: 5,
+    summary: 'Lets `quorate routers adopt` take over the routers of another cluster of the same name.',
+  },
+  'id-reuse': {
+    since: 5,
+    summary: 'Lets `quorate members join` add a blank controller under the id of a removed member.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -209,8 +209,10 @@ export const apiVerbs = {
         kind: entityKindSchema.optional(),
         /** Name or id of the entity. A deleted entity is found, too. */
         ref: entityNameSchema.optional(),
-        /** Only changes with an index below this one. */
-        before: z.int().min(1).optional(),
+        /** Only changes with an index below this one, or `next` of the previous page, which may be negative. */
+        before: z.int().optional(),
+        /** Only changes up to this position, such as `r42@3`. It may belong to an earlier timeline. */
+        through: z.string().max(32).optional(),
         limit: z.int().min(1).max(500).default(50),
       })
       .refine(({ kind, ref }) => (kind === undefined) === (ref === undefined), {
@@ -469,6 +471,11 @@ export type ApiResult<V extends ApiVerb> = z.output<(typeof apiVerbs)[V]['result
 export const apiRequestSchema = z.object({
   v: z.int(),
   requestId: requestIdSchema,
+  /**
+   * For the later changes of one command, numbered `ID-2`, `ID-3` and so on: `ID`. History and undo treat these changes as
+   * one. Not needed if `ID` is a UUID.
+   */
+  partOf: requestIdSchema.optional(),
   /** Where the request came from: kept in the record of the operation. */
   origin: originSchema.optional(),
   params: z.unknown(),

@@ -20,19 +20,22 @@ import type { Entity } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import { applyConfChange, type ConfChange, type Configuration, type Entry, membersOf } from '../raft/index.js';
-import { type Command, decodeCommand, decodeMembershipContext, type EntityCommand } from './commands.js';
+import {
+  type Command,
+  decodeCommand,
+  decodeMembershipContext,
+  type EntityCommand,
+  type TimelineBeginCommand,
+  type TimelineContinueCommand,
+} from './commands.js';
 import { applyEntityCommand, isRepeated } from './entities.js';
 import { raiseGate } from './gates.js';
 import { invariant } from './invariant.js';
+import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import type { ChangeRow, JournalRow, ModelMeta, ModelStore } from './store.js';
-import { beginTimeline } from './timeline.js';
-
-/** Number of log entries for which outcomes and changes are remembered, with at most one row for each. */
-export const journalIndexesMax = 100_000;
-/** The journal is pruned in slices of this many entries, to spread the cost. */
-export const journalSlice = 1_000;
+import { beginTimeline, continueTimeline } from './timeline.js';
 
 /** Outcome of one entry. Its proposer finds it by the index and term of the entry. */
 export type Outcome =
@@ -54,6 +57,7 @@ export type Outcome =
   | { readonly type: 'unchanged'; readonly index: number; readonly entity: Entity }
   /** The entities of a file have replaced the earlier ones; the caller did that before. */
   | { readonly type: 'restored'; readonly index: number; readonly timeline: Timeline }
+  | { readonly type: 'succeeded'; readonly index: number }
   | { readonly type: 'nothing'; readonly index: number };
 
 /**
@@ -175,7 +179,13 @@ class Batch {
         this.membersIndex = this.index;
         return { type: 'described', index: this.index, member: command.member };
       case 'timeline.begin':
-        return this.beginTimeline(command.timeline);
+      case 'timeline.continue':
+        return this.beginTimeline(command);
+      case 'cluster.succeed':
+        for (const clusterId of command.clusterIds) this.store.putRecord('predecessor', clusterId, {});
+        // The list of controllers names the predecessors.
+        this.membersIndex = this.index;
+        return { type: 'succeeded', index: this.index };
       case 'model.restore': {
         const verdict = judgeRestore(this.store, this.meta(), command);
         invariant(!verdict.ok, () => `the restore at ${this.index} needs its file, and is not applied with others`);
@@ -212,6 +222,7 @@ class Batch {
       entity,
       by: command.by,
       at: command.at,
+      ...(command.partOf === undefined ? {} : { partOf: command.partOf }),
       ...(replaced !== undefined && this.isReplacedKept() ? { replaced } : {}),
     };
     this.store.appendJournal(change);
@@ -246,23 +257,24 @@ class Batch {
     return { type: 'configured', index: this.index, before, after };
   }
 
-  private beginTimeline(timeline: Timeline): Outcome {
+  private beginTimeline(command: TimelineBeginCommand | TimelineContinueCommand): Outcome {
+    const { timeline } = command;
     const before = this.meta();
     if (timeline.epoch <= before.position.timeline.epoch) {
       const message = `a timeline of epoch ${timeline.epoch} cannot follow one of epoch ${before.position.timeline.epoch}`;
       return { type: 'refused', index: this.index, code: 'invalid-request', message };
     }
     const { clusterId, logTimeline, configuration, term, position } = before;
-    this.base = beginTimeline(before, {
-      clusterId,
-      timeline,
-      logTimeline,
-      indexType: position.indexType,
-      index: this.index,
-      term,
-      configuration,
-    });
-    this.store.pruneJournal(this.index);
+    const { indexType } = position;
+    const beginning = { clusterId, timeline, logTimeline, indexType, index: this.index, term, configuration };
+    if (command.type === 'timeline.begin') {
+      this.base = beginTimeline(before, beginning);
+      this.store.pruneJournal(this.index);
+    } else {
+      const { lostHistory } = command;
+      this.base = { ...continueTimeline(before, beginning), ...(lostHistory === null ? {} : { lostHistory }) };
+      this.store.pruneJournal(expiredRows(this.base));
+    }
     this.journalStart = this.index;
     this.membersIndex = this.index;
     this.lastChangeIndex = 0;
@@ -279,20 +291,12 @@ class Batch {
 
 function repeat(known: JournalRow, command: EntityCommand, index: number): Outcome {
   if (known.type === 'refused') return { type: 'refused', index, code: known.code, message: known.message };
-  if (!isSameRequest(known, command)) {
+  if (!isRepeated(known, command)) {
     const message = `the request id ${command.requestId} was used before, for another change`;
     return { type: 'refused', index, code: 'invalid-request', message };
   }
   return { type: 'changed', index, change: known, repeated: true };
 }
-
-function isSameRequest(known: ChangeRow, command: EntityCommand): boolean {
-  const { kind, id } = command.type === 'import' ? command.entity : command;
-  const isOfSame = known.type === changeTypeOf[command.type] && known.entity.kind === kind && known.entity.id === id;
-  return isOfSame && isRepeated(known.entity, command);
-}
-
-const changeTypeOf = { create: 'created', update: 'updated', delete: 'deleted', import: 'created' } as const;
 
 export function isMember(configuration: Configuration, id: string): boolean {
   return membersOf(configuration).includes(id);

@@ -17,6 +17,7 @@ import { supportedVersions } from '../../messaging/protocol.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Member } from '../../messaging/schemas/status.js';
+import type { LostHistoryRecord } from './store.js';
 
 /** Stamp on each request that changes something. */
 export interface Stamp {
@@ -26,6 +27,19 @@ export interface Stamp {
   readonly at: number;
   /** The operator's or controller's name. */
   readonly by: string;
+  /**
+   * The request id of the first change, if this is a later change of the same command. Needs the gate `lasting-journal`.
+   * Left out where the request id itself shows it (`commandIdOf`).
+   */
+  readonly partOf?: string;
+}
+
+/** The entity that an update or a deletion expects to find. */
+export interface Expectation {
+  /** Null: any version. */
+  readonly version: number | null;
+  /** Tells the entity from a later one with the same id and version. Needs the gate `lasting-journal`. */
+  readonly createdAt?: number;
 }
 
 export type CreateCommand = Stamp & {
@@ -38,21 +52,18 @@ export type CreateCommand = Stamp & {
   readonly spec: Readonly<Record<string, unknown>>;
 };
 
-export type UpdateCommand = Stamp & {
+export interface UpdateCommand extends Stamp, Expectation {
   readonly type: 'update';
   readonly kind: string;
   readonly id: string;
-  /** The expected version of the entity; null: any. */
-  readonly version: number | null;
   readonly patch: EntityPatch;
-};
+}
 
-export type DeleteCommand = Stamp & {
+export interface DeleteCommand extends Stamp, Expectation {
   readonly type: 'delete';
   readonly kind: string;
   readonly id: string;
-  readonly version: number | null;
-};
+}
 
 /**
  * Creates an entity with its version and times from elsewhere. If an identical entity exists, nothing happens, so an
@@ -86,10 +97,24 @@ export interface MemberDescribeCommand {
   readonly member: Member;
 }
 
-/** Begins a new timeline after this entry, for a restore, a recovery or a migration. Refused unless the epoch is higher. */
+/** Begins a new timeline after this entry, and deletes the journal. Refused unless the epoch is higher. */
 export interface TimelineBeginCommand {
   readonly type: 'timeline.begin';
   readonly timeline: Timeline;
+}
+
+/** Like {@link TimelineBeginCommand}, but keeps the journal. Needs the gate `lasting-journal`. */
+export interface TimelineContinueCommand {
+  readonly type: 'timeline.continue';
+  readonly timeline: Timeline;
+  /** Null if an operator asked for the timeline. */
+  readonly lostHistory: LostHistoryRecord | null;
+}
+
+/** Lets the routers of these earlier clusters follow this one. Needs the gate `router-adoption`. */
+export interface ClusterSucceedCommand {
+  readonly type: 'cluster.succeed';
+  readonly clusterIds: readonly string[];
 }
 
 /** Replaces the entities with those of a file that members have staged, on a new timeline: see `restore.ts`. */
@@ -113,6 +138,8 @@ export type Command =
   | OperationPutCommand
   | MemberDescribeCommand
   | TimelineBeginCommand
+  | TimelineContinueCommand
+  | ClusterSucceedCommand
   | GateRaiseCommand
   | RestoreCommand
   | NoopCommand;
@@ -139,9 +166,18 @@ export function encodeCommand(command: Command): Uint8Array {
   return encoder.encode(layOut(command));
 }
 
-/** JSON costs a member half the time to decode, and keeps a byte order mark that MessagePack drops from a long text. */
+/**
+ * JSON costs a member half the time to decode, and keeps a byte order mark that MessagePack drops from a long text. Optional
+ * fields follow the others as one object, and exist only in this encoding.
+ */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  return Buffer.from(JSON.stringify(layOut(command).with(0, featureGates['json-commands'].since)));
+  const { partOf } = command;
+  const createdAt = 'createdAt' in command ? command.createdAt : undefined;
+  const fields = layOut(command);
+  const hasOptions = partOf !== undefined || createdAt !== undefined;
+  fields[0] = featureGates[hasOptions ? 'lasting-journal' : 'json-commands'].since;
+  if (hasOptions) fields.push({ partOf, createdAt });
+  return Buffer.from(JSON.stringify(fields));
 }
 
 function layOut(command: Command): unknown[] {
@@ -183,6 +219,10 @@ function layOut(command: Command): unknown[] {
       return [1, 'member.describe', command.member];
     case 'timeline.begin':
       return [1, 'timeline.begin', command.timeline];
+    case 'timeline.continue':
+      return [featureGates['lasting-journal'].since, 'timeline.continue', command.timeline, command.lostHistory];
+    case 'cluster.succeed':
+      return [featureGates['router-adoption'].since, 'cluster.succeed', command.clusterIds];
     case 'model.restore':
       return [restoreFormat, 'model.restore', command.operation, command.sha256, command.timeline];
     case 'noop':
@@ -218,7 +258,8 @@ export function decodeCommand(data: Uint8Array, formatMax: number = supportedVer
   const command = takeUp(type, fields);
   if (command === undefined)
     throw new UnappliableEntry('undecodable', `the log holds a command that does not exist: ${type}`);
-  return command;
+  const hasOptions = data[0] === bracket && format === featureGates['lasting-journal'].since;
+  return hasOptions ? Object.assign(command, fields.at(-1)) : command;
 }
 
 function decodeArray(data: Uint8Array): unknown[] {
@@ -262,6 +303,10 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<MemberDescribeCommand>({ type, member: first });
     case 'timeline.begin':
       return as<TimelineBeginCommand>({ type, timeline: first });
+    case 'timeline.continue':
+      return as<TimelineContinueCommand>({ type, timeline: first, lostHistory: at });
+    case 'cluster.succeed':
+      return as<ClusterSucceedCommand>({ type, clusterIds: first });
     case 'model.restore':
       return as<RestoreCommand>({ type, operation: first, sha256: at, timeline: by });
     case 'noop':

@@ -2,11 +2,11 @@
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
-import { merge } from './history.js';
+import { merge, ownValue } from './history.js';
 import { invariant } from './invariant.js';
 import { findKind, type KindDefinition } from './kinds/index.js';
 import { tagsMax } from './prepare.js';
-import type { EntityReference, EntityStore } from './store.js';
+import { byCodeUnit, type ChangeRow, type EntityReference, type EntityStore } from './store.js';
 
 const referrersNamedMax = 3;
 
@@ -34,10 +34,12 @@ export function applyEntityCommand(store: EntityStore, command: EntityCommand): 
 }
 
 /**
- * Whether `entity` is already the result of this command with the same request id. If a client uses one id for two requests,
- * the second must not get the outcome of the first.
+ * Whether the change that the journal holds under this command's request id was made by the same command. If a client uses
+ * one id for two requests, the second must not get the outcome of the first.
  */
-export function isRepeated(entity: Entity, command: EntityCommand): boolean {
+export function isRepeated({ type, entity, replaced }: ChangeRow, command: EntityCommand): boolean {
+  const { kind, id } = command.type === 'import' ? command.entity : command;
+  if (type !== changeTypeOf[command.type] || entity.kind !== kind || entity.id !== id) return false;
   const { name, tags, spec } = entity;
   switch (command.type) {
     case 'create':
@@ -45,13 +47,21 @@ export function isRepeated(entity: Entity, command: EntityCommand): boolean {
     case 'update': {
       const { patch } = command;
       const asked = [patch.name ?? name, merge(tags, patch.tags ?? {}), merge(spec, patch.spec ?? {})];
-      return canonicalJson([name, tags, spec]) === canonicalJson(asked);
+      const namesOthers = replaced !== undefined && keysOf(replaced) !== keysOf(patch);
+      return !namesOthers && canonicalJson([name, tags, spec]) === canonicalJson(asked);
     }
     case 'import':
       return canonicalJson(entity) === canonicalJson(command.entity);
     case 'delete':
       return true;
   }
+}
+
+export const changeTypeOf = { create: 'created', update: 'updated', delete: 'deleted', import: 'created' } as const;
+
+/** The keys that a patch names. The name is left out: the command line omits it once the entity has that name. */
+function keysOf({ tags = {}, spec = {} }: EntityPatch): string {
+  return JSON.stringify([Object.keys(tags).sort(byCodeUnit), Object.keys(spec).sort(byCodeUnit)]);
 }
 
 function create(store: EntityStore, command: CreateCommand): EntityChange {
@@ -126,7 +136,7 @@ function replacedBy(patch: EntityPatch, before: Entity): EntityPatch {
 
 /** Null for a key that is missing. */
 function valuesOf<Value>(values: Readonly<Record<string, Value>>, named: object): Record<string, Value | null> {
-  return Object.fromEntries(Object.keys(named).map((key) => [key, values[key] ?? null]));
+  return Object.fromEntries(Object.keys(named).map((key) => [key, ownValue(values, key)]));
 }
 
 function remove(store: EntityStore, command: DeleteCommand): EntityChange {
@@ -149,12 +159,14 @@ function findForChange(
   store: EntityStore,
   command: UpdateCommand | DeleteCommand,
 ): { readonly ok: true; readonly entity: Entity } | (EntityChange & { readonly ok: false }) {
-  const { kind, id, version } = command;
+  const { kind, id, version, createdAt } = command;
   const entity = store.get(kind, id);
   if (entity === undefined) return refuse('not-found', `there is no ${kind} with the id ${id}`);
   if (version !== null && version !== entity.version) {
     return refuse('version-mismatch', `the ${kind} ${entity.name} has version ${entity.version}, not ${version}`);
   }
+  if (createdAt !== undefined && createdAt !== entity.createdAt)
+    return refuse('version-mismatch', `the ${kind} ${entity.name} was deleted and created again`);
   return { ok: true, entity };
 }
 

@@ -32,7 +32,7 @@ export function contentAfter({ type, entity }: ChangeRow): Content | null {
   return type === 'deleted' ? null : contentOf(entity);
 }
 
-function patched(content: Content, patch: EntityPatch): Content {
+export function patched(content: Content, patch: EntityPatch): Content {
   return {
     name: patch.name ?? content.name,
     tags: merge(content.tags, patch.tags ?? {}),
@@ -53,15 +53,18 @@ export function merge<Value>(
   return merged;
 }
 
-const madeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-const numberedId = /^(.+)-([2-9]|[1-9]\d{1,5})$/;
+/** Null for a missing key, also for one such as `constructor`, which every object inherits. */
+export function ownValue<Value>(values: Readonly<Record<string, Value>>, key: string): Value | null {
+  return Object.hasOwn(values, key) ? (values[key] ?? null) : null;
+}
+
+const numberedUuid = /^([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})-\d{1,9}$/;
 
 /**
  * The id of the command that made a change. A command that makes several changes sends them under `ID`, `ID-2`, `ID-3`, and so
- * on (`nthRequestId`). An id that an operator chose may end in a number of its own, so it counts as numbered only if the
- * journal knows the first one.
+ * on (`nthRequestId`). An id that an operator chose may end in a number of its own, so only a UUID counts as numbered without
+ * `partOf`.
  */
-export function commandIdOf(requestId: string, isKnown: (requestId: string) => boolean): string {
-  const first = numberedId.exec(requestId)?.[1];
-  return first !== undefined && (madeId.test(first) || isKnown(first)) ? first : requestId;
+export function commandIdOf({ requestId, partOf }: Pick<ChangeRow, 'requestId' | 'partOf'>): string {
+  return partOf ?? numberedUuid.exec(requestId)?.[1] ?? requestId;
 }

@@ -10,12 +10,13 @@
  */
 export * from './apply.js';
 export * from './commands.js';
-export { applyEntityCommand } from './entities.js';
+export { applyEntityCommand, changeTypeOf } from './entities.js';
 export * from './every-entity.js';
 export * from './gates.js';
 export * from './hash.js';
 export * from './history.js';
 export * from './invariant.js';
+export * from './journal.js';
 export * from './kinds/index.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
 export * from './prepare.js';

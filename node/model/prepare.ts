@@ -10,6 +10,8 @@ import { invalid, isCleanText } from './kinds/kind.js';
 
 /** Tags of one entity. Also checked where a patch is applied, because patches add up. */
 export const tagsMax = 64;
+/** Leaves room for later updates: routers refuse a version that is not a safe integer. */
+const importedVersionMax = 2 ** 52;
 const tagValueLengthMax = 1_024;
 const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 
@@ -54,6 +56,7 @@ export function prepareImport(given: Entity, stamp: Stamp): ImportCommand {
   const kind = kindNamed(given.kind);
   checkName(given.kind, given.name);
   checkTags(given.kind, given.tags);
+  if (given.version > importedVersionMax) throw invalid(given.kind, 'version', `is greater than ${importedVersionMax}`);
   return { type: 'import', ...stamp, entity: { ...given, spec: { ...kind.parseSpec(given.spec) } } };
 }
 

@@ -1,14 +1,15 @@
 /**
- * Changes the model when one member recovers the cluster after a permanent loss of the quorum. Entities, request ids and
- * outcomes stay as they are; a new timeline begins; all other members are removed, and their ids are never used again; and
- * the old leader's running operation ends as failed.
+ * Changes the model when one member recovers the cluster after a permanent loss of the quorum. Entities and the journal
+ * stay as they are; a new timeline begins; all other members are removed; and the old leader's running operation ends as
+ * failed.
  */
 import type { Operation, Position, Timeline } from '../../messaging/index.js';
 import { initialConfiguration, membersOf, type NodeId } from '../raft/index.js';
 import { invariant } from './invariant.js';
+import { expiredRows } from './journal.js';
 import { isUnderWay, putOperation } from './operations.js';
 import { byCodeUnit, type ModelMeta, type ModelStore } from './store.js';
-import { beginTimeline } from './timeline.js';
+import { continueTimeline } from './timeline.js';
 
 export interface ModelRecovery {
   /** The only voter. */
@@ -25,10 +26,7 @@ export interface ModelRecovery {
   readonly record?: (begun: { readonly position: Position }) => Operation;
 }
 
-/**
- * Changes the model in one transaction of the store. The journal before the new timeline stays: it can no longer be read as
- * history, but a client that retries an older request still gets the first outcome.
- */
+/** Changes the model in one transaction of the store. */
 export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelMeta {
   const { nodeId, timeline, index, term, leftBehind, now, record } = recovery;
   const before = store.meta();
@@ -37,7 +35,7 @@ export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelM
   return store.transaction(() => {
     const former = [...before.configuration.removed, ...membersOf(before.configuration), ...leftBehind];
     const removed = [...new Set(former)].filter((id) => id !== nodeId).sort(byCodeUnit);
-    const meta = beginTimeline(before, {
+    const meta = continueTimeline(before, {
       clusterId: before.clusterId,
       timeline,
       indexType: 'raft',
@@ -53,6 +51,7 @@ export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelM
         operation: ended(value.operation, nodeId, now),
       });
     }
+    store.pruneJournal(expiredRows(meta));
     store.putMeta(meta);
     if (record !== undefined) putFirst(store, record({ position: meta.position }));
     return meta;

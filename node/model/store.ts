@@ -8,7 +8,7 @@
  *
  * Ids, kinds and keys are ASCII, so that ordering by code unit (JavaScript) and by byte (SQLite `BINARY`) is the same order.
  */
-import type { Entity, EntityPatch, Member, Operation, Position, Timeline } from '../../messaging/index.js';
+import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
@@ -30,12 +30,41 @@ export interface ModelMeta {
   readonly membersIndex: number;
   /** Index of the last change of an entity in this timeline; 0 where there is none yet. */
   readonly lastChangeIndex: number;
-  /** The journal holds every change and every outcome with an index greater than this one. */
+  /** The journal holds every change and every outcome of this timeline with an index greater than this one. */
   readonly journalStart: number;
+  /** The part of the journal that this timeline inherited: see `journal.ts`. */
+  readonly earlier?: EarlierJournal;
+  /** Present if this timeline began because the cluster had lost part of its history. */
+  readonly lostHistory?: LostHistoryRecord;
   /** The highest legacy index before this timeline, so that later ones continue above it; absent if there was none. */
   readonly legacyIndexMax?: number;
   /** Id of the operation (a restore, a migration) during which changes of entities are refused with `paused`. */
   readonly writesPausedBy?: string;
+}
+
+/** The rows of one timeline in the journal. */
+export interface JournalSpan {
+  readonly timeline: Timeline;
+  readonly indexType: IndexType;
+  /** The rows have row indexes greater than `after`, up to and including `through`. */
+  readonly after: number;
+  readonly through: number;
+  /** Added to a row index, this gives the index in the timeline. */
+  readonly offset: number;
+}
+
+export interface EarlierJournal {
+  /** The earlier rows exist as long as the meta has this `journalStart`. */
+  readonly journalStart: number;
+  /** The newest first. */
+  readonly spans: readonly JournalSpan[];
+}
+
+export interface LostHistoryRecord {
+  /** Milliseconds since 1970, by the leader's clock. */
+  readonly at: number;
+  /** The evidence, as a sentence for the operator. */
+  readonly message: string;
 }
 
 export interface EntityReference {
@@ -47,6 +76,8 @@ export interface EntityReference {
 export interface ChangeRow {
   readonly index: number;
   readonly requestId: string;
+  /** See `Stamp.partOf`. */
+  readonly partOf?: string;
   readonly type: 'created' | 'updated' | 'deleted';
   /** Index of the change before it in the same timeline; 0 where there is none. */
   readonly previousIndex: number;
@@ -96,8 +127,11 @@ export interface RecordTypes {
   readonly operation: OperationRecord;
   /** Keyed by the gate's name. */
   readonly gate: GateRecord;
+  /** Keyed by the id of an earlier cluster whose routers an operator has told to follow this one. */
+  readonly predecessor: Record<string, never>;
 }
 export type RecordBucket = keyof RecordTypes;
+/** The buckets that the hash of a model covers. Members of different versions must hash alike, so the list never grows. */
 export const recordBuckets = ['member', 'operation', 'gate'] as const satisfies readonly RecordBucket[];
 
 export interface ListOptions {

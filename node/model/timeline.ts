@@ -5,6 +5,7 @@
 import type { IndexType, Timeline } from '../../messaging/index.js';
 import type { Configuration } from '../raft/index.js';
 import { invariant } from './invariant.js';
+import { inheritedJournal } from './journal.js';
 import type { ModelMeta } from './store.js';
 
 export interface TimelineBeginning {
@@ -21,7 +22,7 @@ export interface TimelineBeginning {
 
 /**
  * Meta of a model whose history begins now. `previous` is its meta before that (restore, recovery, migration), or undefined
- * for the first timeline of a cluster. The caller must drop the earlier journal.
+ * for the first timeline of a cluster. The caller must drop the earlier journal; {@link continueTimeline} keeps it.
  */
 export function beginTimeline(previous: ModelMeta | undefined, beginning: TimelineBeginning): ModelMeta {
   const { clusterId, timeline, logTimeline = timeline, indexType, index, term, configuration } = beginning;
@@ -41,6 +42,17 @@ export function beginTimeline(previous: ModelMeta | undefined, beginning: Timeli
     journalStart: index,
     ...(legacyIndexMax === 0 ? {} : { legacyIndexMax }),
   };
+}
+
+/**
+ * Meta of a model that keeps its entities on a new timeline, and therefore its journal too. The caller prunes the journal
+ * up to `expiredRows`.
+ * @param shift the number that the caller subtracts from the index of every row, if indexes begin anew
+ */
+export function continueTimeline(previous: ModelMeta, beginning: TimelineBeginning, shift = 0): ModelMeta {
+  const begun = beginTimeline(previous, beginning);
+  const earlier = inheritedJournal(previous, beginning.index, shift);
+  return earlier.spans.length === 0 ? begun : { ...begun, earlier };
 }
 
 /** The highest legacy index ever used, above which a standalone controller continues. */

@@ -4,8 +4,8 @@
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
-import type { EntityCommand, Stamp } from './commands.js';
-import { type Content, contentAfter, contentBefore, contentOf } from './history.js';
+import type { EntityCommand, Expectation, Stamp } from './commands.js';
+import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched } from './history.js';
 import type { ChangeRow } from './store.js';
 
 /** The net effect of one command on one entity; several changes of the same entity count as one. */
@@ -43,7 +43,7 @@ export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): rea
 export function inverseOf(net: NetChange, now: Entity | undefined, stamp: Stamp): EntityCommand | null {
   const { kind, id, before, after, last } = net;
   if (before === undefined) throw new Error(`what the ${kind} ${id} was is not known`);
-  if (before === null) return now === undefined ? null : { type: 'delete', ...stamp, kind, id, version: now.version };
+  if (before === null) return now === undefined ? null : { type: 'delete', ...stamp, kind, id, ...expecting(now) };
   if (now === undefined) {
     const { version, createdAt, updatedAt } = last.entity;
     // The version goes on, so that nobody who knows an earlier one overwrites the entity by mistake.
@@ -52,7 +52,20 @@ export function inverseOf(net: NetChange, now: Entity | undefined, stamp: Stamp)
   }
   const patch = patchBetween(after ?? contentOf(now), before);
   const isThere = canonicalJson(contentOf(now)) === canonicalJson(before) || Object.keys(patch).length === 0;
-  return isThere ? null : { type: 'update', ...stamp, kind, id, version: now.version, patch };
+  return isThere ? null : { type: 'update', ...stamp, kind, id, ...expecting(now), patch };
+}
+
+function expecting({ version, createdAt }: Entity): Expectation {
+  return { version, createdAt };
+}
+
+/** Whether this later change is the one that {@link inverseOf} makes. */
+export function isInverse(row: ChangeRow, { kind, id, before, after, last }: NetChange): boolean {
+  if (row.entity.kind !== kind || row.entity.id !== id || row.index <= last.index || before === undefined) return false;
+  if (before === null || row.type === 'deleted') return before === null && row.type === 'deleted';
+  const restored = contentOf(row.entity);
+  const expected = row.type === 'created' || after === null ? before : patched(restored, patchBetween(after, before));
+  return canonicalJson(restored) === canonicalJson(expected);
 }
 
 function patchBetween(from: Content, to: Content): EntityPatch {
@@ -72,7 +85,7 @@ function differing<Value>(
   const keys = [...new Set([...Object.keys(from), ...Object.keys(to)])];
   return Object.fromEntries(
     keys
-      .filter((key) => canonicalJson(from[key] ?? null) !== canonicalJson(to[key] ?? null))
-      .map((key) => [key, to[key] ?? null]),
+      .filter((key) => canonicalJson(ownValue(from, key)) !== canonicalJson(ownValue(to, key)))
+      .map((key) => [key, ownValue(to, key)]),
   );
 }

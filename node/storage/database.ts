@@ -15,6 +15,11 @@ export interface Table {
   readonly name: string;
   /** Statements that create the table with its indexes, each with `IF NOT EXISTS`. */
   readonly sql: string;
+  /**
+   * Columns that were added within a schema version, by name. Earlier builds ignore them, so they can still read the file
+   * during a rolling upgrade. Such a column must stay null until a feature gate shows that all members know it.
+   */
+  readonly addedColumns?: Readonly<Record<string, 'TEXT' | 'INTEGER'>>;
 }
 
 /** Changes a database of version `to - 1` into one of version `to`. Runs inside the transaction of the opening. */
@@ -158,6 +163,10 @@ export function tableNames(database: Connection): ReadonlySet<string> {
   return new Set(names.map((row) => row.name));
 }
 
+export function hasColumn(database: Connection, table: string, column: string): boolean {
+  return database.prepare('SELECT 1 FROM pragma_table_info(?) WHERE name = ?').get(table, column) !== undefined;
+}
+
 function refuseForeign(database: Connection, path: string, schema: Schema): void {
   const version = schemaVersionOf(database);
   if (version === 0 && tableNames(database).size > 0) {
@@ -183,7 +192,11 @@ function bringUpToDate(database: Connection, path: string, schema: Schema): void
     migration.up(database);
   }
   if (found > 0) refuseLoss(database, path, schema);
-  for (const table of schema.tables) database.exec(table.sql);
+  for (const { name, sql, addedColumns = {} } of schema.tables) {
+    database.exec(sql);
+    for (const [column, type] of Object.entries(addedColumns))
+      if (!hasColumn(database, name, column)) database.exec(`ALTER TABLE ${name} ADD COLUMN ${column} ${type}`);
+  }
   if (found !== schema.version) {
     database.pragma(`application_id = ${schema.applicationId}`);
     database.pragma(`user_version = ${schema.version}`);

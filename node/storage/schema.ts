@@ -90,6 +90,7 @@ export const modelSchema: Schema = {
         asked_at INTEGER,
         refusal TEXT
       )`,
+      addedColumns: { part_of: 'TEXT' },
     },
     {
       name: 'records',

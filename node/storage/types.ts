@@ -381,8 +381,8 @@ export interface ControllerStorage extends Storage {
   initialiseStandalone(state: StandaloneState): Promise<void>;
   /**
    * Turns the model of a standalone controller into the first snapshot of a cluster, or the model of a cluster's only member
-   * into that of a standalone controller. Entities, operations and known request ids stay; the log, changes and other
-   * members are dropped. A thread makes the copy while the model can still be read, and `commit` puts it in place.
+   * into that of a standalone controller. Entities, operations and the journal stay; the log and other members are
+   * dropped. A thread makes the copy while the model can still be read, and `commit` puts it in place.
    */
   prepareModeChange(change: ModeChange, onStep?: (step: ModeChangeStep) => void): Promise<PreparedModeChange>;
   /** Reads the whole model, in a thread; resolves to one sentence for each fault. */

@@ -44,11 +44,10 @@ test('replaced values are the same on every member, however it cuts its batches'
 
 test('changes of one command are told by their request ids', (t) => {
   const made = '0198c0de-0000-7000-8000-123456789012';
-  const known = new Set(['deploy-web']);
-  const of = (id: string): string => commandIdOf(id, (each) => known.has(each));
+  const of = (requestId: string, partOf?: string): string => commandIdOf({ requestId, partOf });
   t.is(of(made), made, 'the last part of a made id is no number of a change');
   t.is(of(`${made}-2`), made);
   t.is(of(`${made}-10000`), made);
-  t.is(of('deploy-web-2'), 'deploy-web');
+  t.is(of('deploy-web-2', 'deploy-web'), 'deploy-web');
   t.is(of('nightly-run-17'), 'nightly-run-17', 'an operator numbers runs, and each is a command of its own');
 });

@@ -7,6 +7,7 @@ import {
   beginTimeline,
   type Command,
   encodeCommand,
+  encodeCommandAsJson,
   type ModelStore,
   type Outcome,
   prepareCreate,
@@ -38,7 +39,8 @@ export function begun(store: ModelStore, voters: readonly string[] = ['a']): Mod
 }
 
 export function normal(index: number, command: Command, term = 1): Entry {
-  return { type: 'normal', term, index, data: encodeCommand(command) };
+  const hasOptions = 'requestId' in command && (command.partOf !== undefined || 'createdAt' in command);
+  return { type: 'normal', term, index, data: hasOptions ? encodeCommandAsJson(command) : encodeCommand(command) };
 }
 
 let requests = 0;

@@ -3,7 +3,7 @@ import test from 'ava';
 import { QuorateError } from '../../messaging/errors.js';
 import { nthRequestId } from '../../messaging/identifiers.js';
 import type { ApiParsedParams, Entity } from '../../messaging/index.js';
-import { type Command, type EntityCommand, prepareImport } from '../../node/model/index.js';
+import { type Command, type EntityCommand, journalIndexesMax, prepareImport } from '../../node/model/index.js';
 import { answerHistory } from '../../node/server/api/past-changes.js';
 import { planUndo, runUndo } from '../../node/server/api/undo.js';
 import { Model, stamp } from '../model/support.js';
@@ -20,6 +20,11 @@ function begun(): Model {
 }
 
 const at = (model: Model): string => `r${model.index}@1`;
+
+const partOf = (id: string, number: number) => ({
+  requestId: nthRequestId(id, number),
+  partOf: number === 1 ? undefined : id,
+});
 
 type Given = Partial<Omit<ApiParsedParams<'model.undo'>, 'change'>>;
 
@@ -88,11 +93,11 @@ test('the changes of one command are undone as one, in an order in which no refe
   const id = 'import-of-monday';
   const commands: Command[] = ['a', 'b'].map((name, place) => {
     const entity = { kind: 'service', id: name, name, version: 4, createdAt: 1, updatedAt: 2, tags: {}, spec: {} };
-    return prepareImport(entity, stamp({ requestId: nthRequestId(id, place + 1) }));
+    return prepareImport(entity, stamp(partOf(id, place + 1)));
   });
   model.apply(...commands);
   const policy = { type: 'Dial', serviceRoles: ['@a'], identityRoles: ['#all'] };
-  model.create('policy', 'p', policy, { requestId: nthRequestId(id, 3) });
+  model.create('policy', 'p', policy, partOf(id, 3));
   const change = at(model);
   model.create('service', 'other');
   const { plan: whole } = await plan(model, change);
@@ -119,7 +124,7 @@ test('the changes of one command are undone as one, in an order in which no refe
 test('an undo that stopped in the middle goes on under its request id, and is answered the same in the end', async (t) => {
   const model = begun();
   const id = 'three-at-once';
-  for (const place of [1, 2, 3]) model.create('service', `s${place}`, {}, { requestId: nthRequestId(id, place) });
+  for (const place of [1, 2, 3]) model.create('service', `s${place}`, {}, partOf(id, place));
   const begunUndo = await plan(model, id, {}, 'undo-of-three');
   const [first] = begunUndo.commands as readonly [EntityCommand];
   model.apply(first);
@@ -146,6 +151,83 @@ test('an update from before the upgrade is undone from the change before it, and
   const { changes, forgotten } = await answerHistory(model.store, { kind: 'router', ref: 'r1', limit: 10 });
   t.deepEqual([changes.length, forgotten.index], [1, 2]);
   t.false('before' in (changes[0] ?? {}));
+});
+
+test('a request whose id only looks like the second change of another is undone alone', async (t) => {
+  const model = begun();
+  model.create('service', 'web', {}, { requestId: 'create-web' });
+  model.create('service', 'web-2', {}, { requestId: 'create-web-2' });
+  const stepsOf = async (change: string) => (await plan(model, change)).plan.steps.map(({ id }) => id);
+  t.deepEqual([await stepsOf('create-web'), await stepsOf('create-web-2')], [['web'], ['web-2']]);
+});
+
+test('an undo under the id of another request is refused, and not taken for done', async (t) => {
+  const model = begun();
+  model.create('service', 'web', {}, { requestId: 'create-web' });
+  model.update('service', 'web', { tags: { site: 'oslo' } }, { requestId: 'update-web' });
+  await t.throwsAsync(undo(model, 'create-web', { overwrite: model.index }, 'update-web'), { code: 'invalid-request' });
+  t.truthy(model.store.get('service', 'web'));
+});
+
+test('a change that is made while an undo is planned stands in its way', async (t) => {
+  const model = begun();
+  for (let place = 1; place <= 250; place++) model.create('service', `s${place}`, {}, partOf('many-at-once', place));
+  const get = model.store.get.bind(model.store);
+  // The plan begins with the last entity, and reaches the first one some turns of the event loop later.
+  model.store.get = (kind, id) => {
+    if (id === 's250') setImmediate(() => model.update('service', 's1', { tags: { owner: 'bob' } }, { by: 'bob' }));
+    return get(kind, id);
+  };
+  const { obstacles } = (await plan(model, 'many-at-once')).plan;
+  t.like(obstacles, [{ id: 's1', later: { by: 'bob' } }]);
+});
+
+test('an undo does not delete an entity that was created again after the plan, with the same version', async (t) => {
+  const model = begun();
+  model.create('service', 'web');
+  const { commands } = await plan(model, at(model));
+  model.delete('service', 'web');
+  model.create('service', 'web', { roleAttributes: ['bob'] });
+  t.like(model.apply(...commands), { type: 'refused', code: 'version-mismatch' });
+});
+
+const continued = (epoch: number): Command => ({
+  type: 'timeline.continue',
+  timeline: { id: `timeline-${epoch}`, epoch },
+  lostHistory: null,
+});
+
+test('request ids, history and undo survive a new timeline that keeps the entities', async (t) => {
+  const model = begun();
+  model.create('router', 'r1', { cost: 5 });
+  const raise = () => model.update('router', 'r1', { spec: { cost: 6 } }, { requestId: 'raise-the-cost' });
+  raise();
+  const change = at(model);
+  model.apply(continued(2), continued(3));
+  model.create('service', 'web');
+  t.like(raise(), { type: 'changed', repeated: true });
+  const { changes, forgotten } = await answerHistory(model.store, { limit: 10 });
+  t.deepEqual(
+    changes.map(({ position }) => position.timeline.epoch),
+    [3, 1, 1],
+  );
+  t.like(forgotten, { timeline: { epoch: 1 }, index: 1 });
+  await undo(model, change);
+  t.is(model.store.get('router', 'r1')?.spec['cost'], 5);
+  await t.throwsAsync(plan(model, `r${model.index}@1`), { code: 'not-found', message: /ended at/ });
+});
+
+test('the journal that a timeline inherits has the usual bound', async (t) => {
+  const model = begun();
+  model.create('service', 'old', {}, { requestId: 'the-oldest' });
+  model.apply(continued(2));
+  const meta = model.store.meta();
+  if (meta === undefined) throw new Error('there is no model');
+  model.store.putMeta({ ...meta, position: { ...meta.position, index: model.index + journalIndexesMax } });
+  model.create('service', 'new', {}, { requestId: 'the-newest' });
+  model.apply(continued(3));
+  t.deepEqual([model.store.outcomeOf('the-oldest'), model.store.outcomeOf('the-newest')?.type], [undefined, 'created']);
+  t.is((await answerHistory(model.store, { limit: 10 })).changes.length, 1);
 });
 
 test('a deleted entity is found by its name, and the history is read page by page', async (t) => {

@@ -32,6 +32,7 @@ export class MemoryModelStore implements ModelStore {
     member: new Map(),
     operation: new Map(),
     gate: new Map(),
+    predecessor: new Map(),
   };
   /** Functions that undo the writes of the transaction, oldest first; undefined outside of one. */
   private undo: (() => void)[] | undefined;

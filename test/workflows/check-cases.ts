@@ -490,8 +490,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['ok', restore, answers({ b: null }), /all members that answer have enough/],
   ],
   'what-is-lost': [
-    ['warn', restore, {}, /^Restores 1, changes 1, deletes 2 \(4 services\)$/],
-    ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities/],
+    ['warn', restore, {}, /^Restores 1, changes 1, deletes 2 \(4 services\); the journal is cleared/],
+    ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
   ],
   'target-caught-up': [
     ['ok', transfer, {}, /0 entries behind/],

@@ -20,8 +20,9 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
       if (!apiVerbs[verb].changes) return client.request(verb, params, options);
       changes += 1;
       const requestId = options.requestId ?? nthRequestId(given, changes);
+      const partOf = requestId.startsWith(`${given}-`) ? given : undefined;
       try {
-        return await client.request(verb, params, { ...options, requestId });
+        return await client.request(verb, params, { ...options, requestId, partOf });
       } catch (error) {
         throw explained(error, verb, params, { requestId, given });
       }

@@ -50,7 +50,8 @@ export const changeColumns: readonly Column<PastChange>[] = [
     widthMax: 14,
     names: true,
     cell: (row) => ({ text: formatPosition(row.position), tone: 'strong' }),
-    by: (row) => row.position.index,
+    // Indexes begin anew after a migration, so the epoch comes first.
+    by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
   },
   {
     key: 'when',

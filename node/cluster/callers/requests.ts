@@ -6,6 +6,8 @@ import type { AppliedEntry, Replica } from '../replica.js';
 /** The id and the sender of a request. */
 export interface RequestContext {
   readonly requestId: string;
+  /** The id of the command's first request, if this is a later one. */
+  readonly partOf?: string | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
   /** The client's own description of where it runs. */

@@ -41,6 +41,7 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
   const {
     v,
     requestId,
+    partOf,
     origin = null,
     params,
   } = validate(compiled(apiRequestSchema), body, 'invalid-request', 'the request');
@@ -52,13 +53,25 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
     );
   }
   if (!isVerb(verb) || sinceOf(verb) > max) throw new QuorateError('unknown-verb', `there is no verb ${verb}`);
+  if (apiVerbs[verb].changes && hasProtoKey(params, keyDepthMax))
+    throw new QuorateError('invalid-request', '`__proto__` cannot be used as a key', { remedy: 'Choose another key.' });
   // Each verb's parameters are validated by its own schema; TypeScript cannot follow that by key.
   const handler = handlers[verb] as (params: unknown, context: RequestContext) => unknown;
   return handler(validate(compiled(apiVerbs[verb].params), params ?? {}, 'invalid-request', verb), {
     requestId,
+    partOf,
     origin,
     from,
   });
+}
+
+/** The deepest keys that a client chooses are those of `params.patch.tags`. */
+const keyDepthMax = 3;
+
+/** Schemas drop this key silently, so the write would be acknowledged without it. */
+function hasProtoKey(value: unknown, depth: number): boolean {
+  if (depth === 0 || typeof value !== 'object' || value === null) return false;
+  return Object.hasOwn(value, '__proto__') || Object.values(value).some((each) => hasProtoKey(each, depth - 1));
 }
 
 export function isVerb(verb: string): verb is ApiVerb {

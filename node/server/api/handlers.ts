@@ -10,6 +10,7 @@ import { readBarrier, refusalOf } from '../../cluster/callers/requests.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
 import {
+  type ChangeRow,
   type EntityCommand,
   GateCache,
   type ModelMeta,
@@ -38,10 +39,10 @@ import type { RestoreFiles } from '../operations/restore-files.js';
 import type { RouterService } from '../routers/index.js';
 import type { Recovery } from '../start/recovery.js';
 import type { ApiHandlers } from './dispatch.js';
+import { EntityWrites, partOfStamp } from './entity-writes.js';
+import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
-import { Repeats } from './repeats.js';
-import { ChangesUnderWay } from './under-way.js';
 import { planUndo, runUndo } from './undo.js';
 
 export interface HandlerSources {
@@ -69,6 +70,8 @@ export interface HandlerSources {
 
 /** Rows searched in one piece, which takes some milliseconds, with a filter too. */
 const pieceRows = 2_000;
+/** Results of long requests that are kept for clients that repeat them. */
+const resultsRememberedMax = 64;
 /** Bytes read for one answer; NATS carries no more by default. */
 const pageBytesMax = 1024 * 1024;
 
@@ -117,7 +120,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
   }
 
-  const repeats = new Repeats();
+  const repeats = new Idempotency(resultsRememberedMax);
   const hashes = new ModelHashes({ storage, clock, replica });
 
   /** Waits until the model may be read such that everything committed before is seen. */
@@ -130,22 +133,27 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
   }
 
   const gates = new GateCache(storage.model);
-  const underWay = new ChangesUnderWay(gates);
+  const writes = new EntityWrites(gates);
+
+  /** A change from before the present timeline is part of the model with which the timeline began. */
+  function resultOf({ entity, index }: ChangeRow): ApiResult<'model.create'> {
+    const { position: present, journalStart } = meta();
+    return { entity, position: { ...present, index: Math.max(index, journalStart) } };
+  }
 
   async function write(command: EntityCommand): Promise<ApiResult<'model.create'>> {
     // The model would refuse the change too, but that would cost an entry of the log.
     if (storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
-    const outcome = outcomeOf(await underWay.propose(replica(), command));
+    const outcome = outcomeOf(await writes.propose(replica(), command));
     if (outcome.type !== 'changed') throw refusalOf(outcome);
-    // A change from before the present timeline is part of the model with which the timeline began.
-    const index = Math.max(outcome.change.index, storage.model.meta()?.journalStart ?? 0);
-    return { entity: outcome.change.entity, position: { ...position(), index } };
+    return resultOf(outcome.change);
   }
 
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
     at: clock.now(),
     by: context.from,
+    partOf: partOfStamp(context.requestId, context.partOf),
   });
 
   return {
@@ -183,11 +191,10 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
       if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
-      const outcome = outcomeOf(await underWay.propose(replica(), prepareImport(entity, stamp(context))));
+      const outcome = outcomeOf(await writes.propose(replica(), prepareImport(entity, stamp(context))));
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);
-      const { change } = outcome;
-      return { entity: change.entity, position: { ...position(), index: change.index }, existed: false };
+      return { ...resultOf(outcome.change), existed: false };
     },
     'model.update': (params, context) => write(prepareUpdate(params, stamp(context))),
     'model.delete': (params, context) => write(prepareDelete(params, stamp(context))),
@@ -199,7 +206,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
           const change = storage.model.outcomeOf(changedBy);
           if (change === undefined || change.type === 'refused' || change.entity.kind !== kind)
             throw new QuorateError('not-found', `no ${kind} is known to be changed by the request ${changedBy}`);
-          return { entity: change.entity, position: { ...position(), index: change.index } };
+          return resultOf(change);
         }
         const found = id ?? (name === undefined ? undefined : storage.model.idOfName(kind, name));
         const entity = found === undefined ? undefined : storage.model.get(kind, found);
@@ -228,12 +235,13 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
       return (await planUndo(storage.model, params, stamp(context))).plan;
     },
     'model.undo': (params, context) =>
-      repeats.once('model.undo', context.requestId, async () => {
+      // The command line derives `overwrite` from the position of the model, so it differs when the command is repeated.
+      repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
         await readBarrier(replica());
         return runUndo(await planUndo(storage.model, params, stamp(context)), write);
       }),
 
-    'model.hash': (params, context) => hashes.answer(params, context.requestId),
+    'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),
 
     'model.compare': () => {
       sources.compareModelsNow();
@@ -241,7 +249,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     },
 
     'snapshot.create': ({ name }, { requestId }) =>
-      repeats.once('snapshot.create', requestId, async () => {
+      repeats.once('snapshot.create', requestId, name, async () => {
         // A snapshot is the only way to save the model of a controller that has lost its files.
         if (sources.absence() !== 'data-dir-lost') position();
         const fileName = name ?? nextSnapshotName();
@@ -258,7 +266,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'snapshot.list': async () => ({ snapshots: (await catalogue()).map(viewOf) }),
 
     'snapshot.verify': ({ name }, { requestId }) =>
-      repeats.once('snapshot.verify', requestId, async () => {
+      repeats.once('snapshot.verify', requestId, name, async () => {
         const found = (await catalogue()).find((each) => each.name === name);
         if (found === undefined)
           throw new QuorateError('not-found', `there is no snapshot ${name} here`, {
@@ -273,7 +281,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
       }),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
-      repeats.once('recovery.begin', requestId, () =>
+      repeats.once('recovery.begin', requestId, params, () =>
         sources.recovery.begin(params, { id: requestId, requestedBy: from, origin }),
       ),
     'restore.stage': async (params) => {

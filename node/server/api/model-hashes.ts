@@ -7,9 +7,6 @@ import type { PreparedHash, Storage } from '../../storage/index.js';
 
 type Answer = ApiResult<'model.hash'>;
 
-/** Bound on remembered answers. Hashing takes longer than a client waits before it repeats the request under the same id. */
-const rememberedMax = 8;
-
 export interface ModelHashesOptions {
   readonly storage: Storage;
   readonly clock: Clock;
@@ -18,25 +15,12 @@ export interface ModelHashesOptions {
 
 export class ModelHashes {
   readonly #options: ModelHashesOptions;
-  readonly #answers = new Map<string, Promise<Answer>>();
 
   constructor(options: ModelHashesOptions) {
     this.#options = options;
   }
 
-  answer(params: ApiParsedParams<'model.hash'>, requestId: string): Promise<Answer> {
-    const known = this.#answers.get(requestId);
-    if (known !== undefined) return known;
-    const oldest = this.#answers.size < rememberedMax ? undefined : this.#answers.keys().next().value;
-    if (oldest !== undefined) this.#answers.delete(oldest);
-    const answer = this.#make(params);
-    this.#answers.set(requestId, answer);
-    // A request that failed may be tried again under the same id.
-    answer.catch(() => this.#answers.delete(requestId));
-    return answer;
-  }
-
-  async #make({ index, waitMs }: ApiParsedParams<'model.hash'>): Promise<Answer> {
+  async answer({ index, waitMs }: ApiParsedParams<'model.hash'>): Promise<Answer> {
     const { storage, replica } = this.#options;
     if (index !== undefined && index < replica().appliedIndex) return this.#missed();
     const prepared = await storage.prepareHash();

@@ -1,29 +1,69 @@
 /** Answers `model.history` from the journal, which is read in pieces, so that its length never blocks the event loop. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import { formatPosition, parsePosition } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { ChangeCount, PastChange } from '../../../messaging/schemas/changes.js';
-import { type ChangeRow, type ChangeSearch, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
+import {
+  type ChangeRow,
+  type ChangeSearch,
+  commandIdOf,
+  contentBefore,
+  journalBeginning,
+  type ModelMeta,
+  type ModelStore,
+  positionOfRow,
+  spansOf,
+} from '../../model/index.js';
 
 export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName'>;
 
 /** Indexes that are searched in one piece, which takes some milliseconds. */
 const pieceIndexes = 1_000;
 
-/** The changes that the journal holds, newest first. */
+/** The changes that the journal holds, newest first. `before` and `after` are row indexes. */
 export async function* changesBack(
   journal: Journal,
-  { before = Number.MAX_SAFE_INTEGER, after = 0, ...texts }: Partial<Omit<ChangeSearch, 'limit'>>,
+  { before = Number.MAX_SAFE_INTEGER, after = Number.MIN_SAFE_INTEGER, ...texts }: Partial<Omit<ChangeSearch, 'limit'>>,
 ): AsyncGenerator<ChangeRow> {
-  const { position, journalStart } = metaOf(journal);
-  const end = Math.max(after, journalStart) + 1;
-  for (let below = Math.min(before, position.index + 1); below > end; below -= pieceIndexes) {
-    const search = { before: below, after: Math.max(end, below - pieceIndexes) - 1, limit: pieceIndexes, ...texts };
-    yield* journal.changesBefore(search);
-    await nextTurn();
+  for (const span of spansOf(metaOf(journal))) {
+    const end = Math.max(after, span.after) + 1;
+    for (let below = Math.min(before, span.through + 1); below > end; below -= pieceIndexes) {
+      const search = { before: below, after: Math.max(end, below - pieceIndexes) - 1, limit: pieceIndexes, ...texts };
+      yield* journal.changesBefore(search);
+      await nextTurn();
+    }
   }
 }
+
+/**
+ * The row index of a position as people write it, and whether the journal reaches back that far. Null for other texts.
+ * @throws QuorateError `not-found` if the journal does not hold that timeline
+ */
+export function rowAt(meta: ModelMeta, text: string): { readonly row: number; readonly isKept: boolean } | null {
+  const named = parsePosition(text);
+  if (named === null) return null;
+  const span = spansOf(meta).find(
+    ({ timeline, indexType }) => timeline.epoch === named.epoch && indexType === named.indexType,
+  );
+  if (span === undefined)
+    throw new QuorateError('not-found', `${text} belongs to another history of the model`, {
+      remedy: `The history of this model begins at ${formatPosition(journalBeginning(meta))}. Earlier models are in the backups: \`quorate snapshot list\`.`,
+    });
+  const row = named.index - span.offset;
+  // Beyond the end of an earlier timeline lie the rows of the next one.
+  if (row > span.through && span.timeline.id !== meta.position.timeline.id)
+    throw new QuorateError(
+      'not-found',
+      `the timeline of ${text} ended at ${formatPosition(positionOfRow(meta, span.through))}`,
+      {
+        remedy: listRemedy,
+      },
+    );
+  return { row, isKept: row > span.after };
+}
+
+export const listRemedy = 'List the changes: `quorate model history`.';
 
 export function changesOf(journal: Journal, kind: string, id: string, before?: number): AsyncGenerator<ChangeRow> {
   return matching(changesBack(journal, { before, entityText: `"id":${JSON.stringify(id)}` }), ({ entity }) => {
@@ -43,13 +83,9 @@ export async function firstOf(rows: AsyncGenerator<ChangeRow>): Promise<ChangeRo
   return undefined;
 }
 
-export function commandOf(journal: Journal, { requestId }: ChangeRow): string {
-  return commandIdOf(requestId, (id) => journal.outcomeOf(id) !== undefined);
-}
-
 /** @param earlier the change before this one, if that is of the same entity */
 export function pastChange(
-  position: Position,
+  meta: ModelMeta,
   row: ChangeRow,
   counts: readonly ChangeCount[],
   earlier?: ChangeRow,
@@ -57,7 +93,7 @@ export function pastChange(
   const { index, requestId, by, at, type, entity } = row;
   const before = contentBefore(row, earlier);
   return {
-    position: { ...position, index },
+    position: positionOfRow(meta, index),
     requestId,
     by,
     at,
@@ -86,21 +122,22 @@ export class Counts {
 type Answer = ApiResult<'model.history'>;
 
 export async function answerHistory(journal: Journal, params: ApiParsedParams<'model.history'>): Promise<Answer> {
-  const { kind, ref, before, limit } = params;
-  const { position, journalStart } = metaOf(journal);
-  const forgotten = { ...position, index: journalStart };
+  const { kind, ref, through, limit } = params;
+  const meta = metaOf(journal);
+  const last = through === undefined ? null : rowAt(meta, through);
+  const before = last === null ? params.before : last.row + 1;
   const found =
     kind === undefined || ref === undefined
-      ? await commandsBefore(journal, position, before, limit)
-      : await entityBefore(journal, position, { kind, id: await idOf(journal, kind, ref), before, limit });
-  return { ...found, position, forgotten };
+      ? await commandsBefore(journal, meta, before, limit)
+      : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, limit });
+  return { ...found, position: meta.position, forgotten: journalBeginning(meta) };
 }
 
 type Page = Pick<Answer, 'changes' | 'next'>;
 
 async function entityBefore(
   journal: Journal,
-  position: Position,
+  meta: ModelMeta,
   { kind, id, before, limit }: { kind: string; id: string; before: number | undefined; limit: number },
 ): Promise<Page> {
   const rows: ChangeRow[] = [];
@@ -110,24 +147,24 @@ async function entityBefore(
   }
   const changes = rows
     .slice(0, limit)
-    .map((row, place) => pastChange(position, row, new Counts().add(row.type, kind).all, rows[place + 1]));
-  return { changes, next: rows.length > limit ? (changes.at(-1)?.position.index ?? null) : null };
+    .map((row, place) => pastChange(meta, row, new Counts().add(row.type, kind).all, rows[place + 1]));
+  return { changes, next: rows.length > limit ? (rows[limit - 1]?.index ?? null) : null };
 }
 
 /** Groups neighbouring changes by command. A command whose changes lie far apart is listed twice. */
 async function commandsBefore(
   journal: Journal,
-  position: Position,
+  meta: ModelMeta,
   before: number | undefined,
   limit: number,
 ): Promise<Page> {
   const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
   const page = (next: number | null): Page => ({
-    changes: [...commands.values()].map(({ last, counts }) => pastChange(position, last, counts.all)),
+    changes: [...commands.values()].map(({ last, counts }) => pastChange(meta, last, counts.all)),
     next,
   });
   for await (const row of changesBack(journal, { before })) {
-    const id = commandOf(journal, row);
+    const id = commandIdOf(row);
     const command = commands.get(id) ?? { last: row, counts: new Counts() };
     if (!commands.has(id) && commands.size === limit) return page(row.index + 1);
     commands.set(id, command);
@@ -144,9 +181,8 @@ async function idOf(journal: Journal, kind: string, ref: string): Promise<string
   const isMeant = ({ entity }: ChangeRow): boolean => entity.kind === kind && [entity.name, entity.id].includes(ref);
   const last = await firstOf(matching(changesBack(journal, { entityText: text }), isMeant));
   if (last !== undefined) return last.entity.id;
-  const { position, journalStart } = metaOf(journal);
   throw new QuorateError('not-found', `there is no ${kind} ${ref}, and none in the history`, {
-    remedy: `Changes up to ${formatPosition({ ...position, index: journalStart })} are not kept. List the entities: \`quorate model list ${kind}\`.`,
+    remedy: `Changes up to ${formatPosition(journalBeginning(metaOf(journal)))} are not kept. List the entities: \`quorate model list ${kind}\`.`,
   });
 }
 

@@ -6,34 +6,43 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
-import { formatPosition, type Position, parsePosition } from '../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
 import {
   applyEntityCommand,
   type ChangeRow,
+  changeTypeOf,
+  commandIdOf,
   contentOf,
   type EntityCommand,
   inverseOf,
+  isInverse,
+  journalBeginning,
+  type ModelMeta,
   type ModelStore,
   type NetChange,
   netChanges,
+  positionOfRow,
   type Stamp,
   Trial,
 } from '../../model/index.js';
+import { partOfStamp } from './entity-writes.js';
+import { reusedId } from './idempotency.js';
 import {
   Counts,
   changesBack,
   changesOf,
-  commandOf,
   firstOf,
   type Journal,
+  listRemedy,
   metaOf,
   pastChange,
+  rowAt,
 } from './past-changes.js';
 
 type Params = ApiParsedParams<'model.undo'>;
-type Store = Journal & Pick<ModelStore, 'referrers'>;
+type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter'>;
 
 /** Listed in a plan, so that an answer stays small. */
 const stepsShownMax = 100;
@@ -49,38 +58,42 @@ interface Undo {
 }
 
 export async function planUndo(store: Store, params: Params, stamp: Stamp): Promise<Undo> {
-  const { position } = metaOf(store);
   const rows = await rowsOf(store, params);
   const nets = netChanges(rows, await changeBefore(store, rows));
-  const later = await laterChanges(store, nets);
+  const later = new LaterChanges(store, nets);
+  await later.readPast();
   const trial = new Trial(store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
   const counts = new Counts();
   for (const [place, net] of nets.entries()) {
     if (place % pieceEntities === pieceEntities - 1) await nextTurn();
     const { kind, id } = net;
-    const since = later.get(keyOf(net));
-    const own = { ...stamp, requestId: nthRequestId(stamp.requestId, place + 1) };
-    if (since?.requestId === own.requestId) {
-      counts.add(since.type, kind);
+    const requestId = nthRequestId(stamp.requestId, place + 1);
+    const done = store.outcomeOf(requestId);
+    if (done !== undefined && done.type !== 'refused') {
+      if (!isInverse(done, net)) throw reusedId(stamp.requestId);
+      counts.add(done.type, kind);
       continue;
     }
-    const now = trial.get(kind, id);
+    // Read both in one turn, so that the command expects an entity whose last change was judged here.
+    const [since, now] = [later.of(net), trial.get(kind, id)];
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
-      const shown = cause === undefined ? {} : { later: pastChange(position, cause, []) };
+      const shown = cause === undefined ? {} : { later: pastChange(metaOf(store), cause, []) };
       obstacles.push({ kind, id, error: error().toWire(), ...shown });
     };
     if (net.before === undefined) {
       hinder(() => notKept(store, `the previous version of the ${kind} ${net.last.entity.name}`));
       continue;
     }
-    const command = inverseOf(net, now, own);
+    const command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
     if (command === null) continue;
-    if (since !== undefined && since.index > params.overwrite) hinder(() => changedSince(since, position), since);
+    // Rows of earlier timelines may have indexes below 0, which stands for overwriting nothing.
+    if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
+      hinder(() => changedSince(since, metaOf(store)), since);
     const tried = applyEntityCommand(trial, command);
     if (!tried.ok) hinder(() => refusedWith(tried));
-    const type = doneBy[command.type];
+    const type = changeTypeOf[command.type];
     counts.add(type, kind);
     commands.push(command);
     const [before, after] = [
@@ -96,12 +109,12 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
   return {
     commands,
     plan: {
-      change: pastChange(position, newest, changed.all),
+      change: pastChange(metaOf(store), newest, changed.all),
       counts: counts.all,
       steps: steps.slice(0, stepsShownMax),
       obstacles,
       mayRun: obstacles.length === 0,
-      position,
+      position: later.seenThrough,
     },
   };
 }
@@ -129,46 +142,35 @@ function refusedWith({ code, message }: { readonly code: string; readonly messag
   return new QuorateError(isErrorCode(code) ? code : 'internal', message);
 }
 
-const doneBy = { create: 'created', import: 'created', update: 'updated', delete: 'deleted' } as const;
-
 const keyOf = ({ kind, id }: { readonly kind: string; readonly id: string }): string => `${kind}/${id}`;
 
 /** The changes that are to be undone, newest first. */
 async function rowsOf(store: Store, { change, only }: Params): Promise<readonly ChangeRow[]> {
   const row = rowNamed(store, change);
   if (only) return [row];
-  const command = commandOf(store, row);
+  const command = commandIdOf(row);
   const rows: ChangeRow[] = [];
   for await (const each of changesBack(store, { requestText: command }))
-    if (commandOf(store, each) === command) rows.push(each);
+    if (commandIdOf(each) === command) rows.push(each);
   return rows;
 }
 
 function rowNamed(store: Store, change: string): ChangeRow {
-  const { position, journalStart } = metaOf(store);
-  const named = parsePosition(change);
+  const named = rowAt(metaOf(store), change);
   if (named === null) {
     const row = store.outcomeOf(change);
     if (row !== undefined && row.type !== 'refused') return row;
     throw new QuorateError('not-found', `no change is known by the name ${change}`, { remedy: listRemedy });
   }
-  const { index, indexType, epoch } = named;
-  if (indexType !== position.indexType || epoch !== position.timeline.epoch)
-    throw new QuorateError('not-found', `${change} belongs to another history of the model`, {
-      remedy: `A restore, a recovery or a migration has begun the present one at ${formatPosition({ ...position, index: journalStart })}. The earlier model is in the backups: \`quorate snapshot list\`.`,
-    });
-  if (index <= journalStart) throw notKept(store, `the change ${change}`);
-  const [row] = store.changesBefore({ before: index + 1, after: index - 1, limit: 1 });
+  if (!named.isKept) throw notKept(store, `the change ${change}`);
+  const [row] = store.changesBefore({ before: named.row + 1, after: named.row - 1, limit: 1 });
   if (row === undefined)
     throw new QuorateError('not-found', `no entity was changed at ${change}`, { remedy: listRemedy });
   return row;
 }
 
-const listRemedy = 'List the changes: `quorate model history`.';
-
 function notKept(store: Store, what: string): QuorateError {
-  const { position, journalStart } = metaOf(store);
-  const start = { ...position, index: journalStart };
+  const start = journalBeginning(metaOf(store));
   return new QuorateError('not-found', `${what} is not kept any more`, {
     remedy: `Changes up to ${formatPosition(start)} are not kept. To go back further, restore a snapshot, or write what you want with \`quorate model edit KIND ID\`.`,
   });
@@ -181,22 +183,54 @@ async function changeBefore(store: Store, rows: readonly ChangeRow[]): Promise<C
   return firstOf(changesOf(store, first.entity.kind, first.entity.id, first.index));
 }
 
-/** The last change of each entity that was changed since, by anybody. */
-async function laterChanges(store: Store, nets: readonly NetChange[]): Promise<ReadonlyMap<string, ChangeRow>> {
-  const lastIndexes = new Map(nets.map((net) => [keyOf(net), net.last.index]));
-  const after = Math.min(...lastIndexes.values());
-  const later = new Map<string, ChangeRow>();
-  const [only] = nets;
-  const text = nets.length === 1 && only !== undefined ? { entityText: `"id":${JSON.stringify(only.id)}` } : {};
-  for await (const row of changesBack(store, { after, ...text })) {
-    const key = keyOf(row.entity);
-    if (!later.has(key) && row.index > (lastIndexes.get(key) ?? Number.POSITIVE_INFINITY)) later.set(key, row);
+/** The last change of each entity that was changed since, by anybody. Writes go on while an undo is planned. */
+class LaterChanges {
+  readonly #store: Store;
+  readonly #nets: readonly NetChange[];
+  readonly #keys: ReadonlySet<string>;
+  readonly #last = new Map<string, ChangeRow>();
+  /** All changes up to this position were read. */
+  seenThrough: Position;
+
+  constructor(store: Store, nets: readonly NetChange[]) {
+    this.#store = store;
+    this.#nets = nets;
+    this.#keys = new Set(nets.map(keyOf));
+    this.seenThrough = metaOf(store).position;
   }
-  return later;
+
+  /** Reads the changes that were made before the planning began. */
+  async readPast(): Promise<void> {
+    const after = this.#nets.reduce((lowest, { last }) => Math.min(lowest, last.index), Number.POSITIVE_INFINITY);
+    const [only, other] = this.#nets;
+    const text = only !== undefined && other === undefined ? { entityText: `"id":${JSON.stringify(only.id)}` } : {};
+    for await (const row of changesBack(this.#store, { after, ...text })) this.#note(row);
+  }
+
+  /** Includes the changes up to this moment. */
+  of(net: NetChange): ChangeRow | undefined {
+    const { position } = metaOf(this.#store);
+    if (position.timeline.id !== this.seenThrough.timeline.id)
+      throw new QuorateError('version-mismatch', 'a new timeline began while the undo was planned', {
+        remedy: 'Run the undo again.',
+      });
+    if (position.index > this.seenThrough.index)
+      for (const row of this.#store.changesAfter(this.seenThrough.index, position.index - this.seenThrough.index))
+        this.#note(row);
+    this.seenThrough = position;
+    const row = this.#last.get(keyOf(net));
+    return row !== undefined && row.index > net.last.index ? row : undefined;
+  }
+
+  #note(row: ChangeRow): void {
+    const key = keyOf(row.entity);
+    const known = this.#last.get(key);
+    if (this.#keys.has(key) && (known === undefined || row.index > known.index)) this.#last.set(key, row);
+  }
 }
 
-function changedSince({ entity, type, by, index }: ChangeRow, position: Position): QuorateError {
-  const at = formatPosition({ ...position, index });
+function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta): QuorateError {
+  const at = formatPosition(positionOfRow(meta, index));
   return new QuorateError(
     'version-mismatch',
     `the ${entity.kind} ${entity.name} was ${type} again since, by ${by} at ${at}`,

@@ -3,12 +3,12 @@
  * that of a cluster's only member becomes a standalone controller's. The decisions here are pure. `rewriteCopy` applies them
  * to a copy of the file, which then replaces the model like an install (`install.ts`).
  *
- * Rows of the journal are kept below the beginning of the new timeline, at indexes of 0 and less. They can no longer be read
- * as changes, but a request repeated after the change is still recognised and not done twice.
+ * Rows of the journal are kept below the beginning of the new timeline, at row indexes of 0 and less (`node/model/journal.ts`).
  */
 import { QuorateError } from '../../../messaging/errors.js';
+import { expiredRows } from '../../model/journal.js';
 import type { ModelMeta } from '../../model/store.js';
-import { beginTimeline, legacyIndexMaxOf } from '../../model/timeline.js';
+import { continueTimeline, legacyIndexMaxOf } from '../../model/timeline.js';
 import { invariant } from '../../raft/invariant.js';
 import type { HardState } from '../../raft/types.js';
 import { openDatabase } from '../database.js';
@@ -40,7 +40,7 @@ export function metaAfter(before: ModelMeta, change: ModeChange): ModelMeta {
     change.indexType === 'raft' ? change.index >= 1 : change.index >= legacyIndexMaxOf(before),
     () => `${change.indexType} indexes cannot continue after ${change.index}`,
   );
-  const begun = beginTimeline(before, { ...change, clusterId: before.clusterId });
+  const begun = continueTimeline(before, { ...change, clusterId: before.clusterId }, before.position.index);
   // Writes stay paused, because the operation goes on and ends the pause itself.
   return before.writesPausedBy === undefined ? begun : { ...begun, writesPausedBy: before.writesPausedBy };
 }
@@ -60,9 +60,11 @@ export function rewriteCopy(path: string, change: ModeChange, nodeId: string): v
     const before = metaOf(copy);
     if (before === undefined) throw new QuorateError('damaged', `${path} is the copy of a model without a position.`);
     copy.transaction(() => {
-      copy.prepare('UPDATE meta SET body = ?').run(JSON.stringify(metaAfter(before, change)));
+      const after = metaAfter(before, change);
+      copy.prepare('UPDATE meta SET body = ?').run(JSON.stringify(after));
       // Move the rows downward in their order, so that none meets an index still in use.
       copy.prepare('UPDATE journal SET idx = idx - ?').run(before.position.index);
+      copy.prepare('DELETE FROM journal WHERE idx <= ?').run(expiredRows(after));
       copy.prepare("DELETE FROM records WHERE bucket = 'member' AND key <> ?").run(nodeId);
     })();
   } finally {

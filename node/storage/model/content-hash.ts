@@ -5,7 +5,7 @@
  * does not depend on texts or versions.
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { Connection } from '../database.js';
+import { type Connection, hasColumn } from '../database.js';
 
 const contents = [
   ['meta', 'SELECT body FROM meta ORDER BY id'],
@@ -28,6 +28,14 @@ export function hashContents(database: Connection): string {
   for (const [table, query] of contents) {
     hash.update(`\n${table}\n`);
     for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) rows.add(row);
+    rows.flush();
+  }
+  // A file without values in this later column has the same checksum in every version.
+  if (hasColumn(database, 'journal', 'part_of')) {
+    const parts = database.prepare<[], unknown[]>(
+      'SELECT idx, part_of FROM journal WHERE part_of IS NOT NULL ORDER BY idx',
+    );
+    for (const row of parts.raw().iterate()) rows.add(row);
     rows.flush();
   }
   return hash.digest('hex');

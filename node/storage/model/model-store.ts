@@ -42,6 +42,7 @@ interface JournalColumns {
   readonly asked_by: string | null;
   readonly asked_at: number | null;
   readonly refusal: string | null;
+  readonly part_of: string | null;
 }
 
 /** Parses a stored text. `JSON.stringify` wrote it, so a syntax error means damage. */
@@ -170,7 +171,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#requests.add(row.requestId, row.index);
     if (row.type === 'refused') {
       const refusal = JSON.stringify({ code: row.code, message: row.message });
-      this.#statements.appendJournal.run(row.index, row.requestId, row.type, null, null, null, null, refusal);
+      this.#statements.appendJournal.run(row.index, row.requestId, row.type, null, null, null, null, refusal, null);
     } else {
       this.#statements.appendJournal.run(
         row.index,
@@ -181,6 +182,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
         row.by,
         row.at,
         row.replaced === undefined ? null : JSON.stringify(row.replaced),
+        row.partOf ?? null,
       );
     }
   }
@@ -461,6 +463,7 @@ function toJournalRow(row: JournalColumns): JournalRow {
     entity: parseEntity(row.entity ?? ''),
     by: row.asked_by ?? '',
     at: row.asked_at ?? 0,
+    ...(row.part_of === null ? {} : { partOf: row.part_of }),
     ...(row.refusal === null ? {} : { replaced: parse<EntityPatch>(row.refusal) }),
   };
 }
@@ -474,7 +477,7 @@ interface Listed {
 }
 
 function prepare(database: Connection) {
-  const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal';
+  const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of';
   return {
     begin: database.prepare('BEGIN IMMEDIATE'),
     commit: database.prepare('COMMIT'),
@@ -520,9 +523,9 @@ function prepare(database: Connection) {
       'SELECT kind, id FROM entity_references WHERE target_kind = ? AND target_id = ? ORDER BY kind, id LIMIT ?',
     ),
 
-    appendJournal: database.prepare<
-      [number, string, string, number | null, string | null, string | null, number | null, string | null]
-    >(`INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`),
+    appendJournal: database.prepare<(string | number | null)[]>(
+      `INSERT INTO journal (${journal}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+    ),
     changesAfter: database.prepare<[number, number], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx > ? AND entity IS NOT NULL ORDER BY idx LIMIT ?`,
     ),

@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { positionSchema, timelineSchema } from '../../../messaging/position.js';
+import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/position.js';
 import type { ModelMeta } from '../../model/store.js';
 import { applicationIdOf, type Connection, openReadOnly, schemaVersionOf, tableNames } from '../database.js';
 import { sha256OfFile, sizeOf } from '../directory/files.js';
@@ -22,6 +22,14 @@ import { type SnapshotFile, type SnapshotManifest, snapshotOrigins } from '../ty
 export const snapshotFormatVersion = 1;
 
 const membersSchema = z.array(z.string());
+
+const journalSpanSchema = z.object({
+  timeline: timelineSchema,
+  indexType: indexTypeSchema,
+  after: z.int(),
+  through: z.int(),
+  offset: z.int(),
+});
 
 /** Not strict, so that fields of a later version are kept. */
 const storedMetaSchema = z.looseObject({
@@ -43,6 +51,8 @@ const storedMetaSchema = z.looseObject({
   journalStart: z.int().min(0),
   legacyIndexMax: z.int().min(0).optional(),
   writesPausedBy: z.string().optional(),
+  earlier: z.object({ journalStart: z.int(), spans: z.array(journalSpanSchema) }).optional(),
+  lostHistory: z.object({ at: z.number(), message: z.string() }).optional(),
 });
 
 export const modelMetaSchema = storedMetaSchema.transform((meta) => ({

@@ -101,11 +101,16 @@ export const membersDiskSpace: Check = {
   },
 };
 
+const journalCleared =
+  'the journal is cleared, so earlier changes cannot be undone and their request ids are forgotten';
+
 export const whatIsLost: Check = {
   name: 'what-is-lost',
   remedy: 'The current model is backed up first; `quorate snapshot create` makes another copy.',
   answer: withFile(({ differences }) =>
-    differences.length === 0 ? ok('the file contains the same entities as the model') : warn(inWords(differences)),
+    differences.length === 0
+      ? ok(`the file contains the same entities as the model; ${journalCleared}`)
+      : warn(`${inWords(differences)}; ${journalCleared}`),
   ),
 };
 

@@ -66,7 +66,7 @@ export class OperationEngine {
     const facts = await this.actions.gather(given);
     // A retry of the same request may have begun the operation while the facts were gathered.
     const begun = this.actions.operationRecord(by.id);
-    if (begun !== undefined) return begun.operation;
+    if (begun !== undefined) return repeated(begun.operation, given);
     const plan = planFrom(given, facts);
     if (!plan.mayRun) throw checkFailed(plan);
     const { parameters, findings, before, after } = plan;
@@ -87,7 +87,7 @@ export class OperationEngine {
     } catch (error) {
       const other = this.actions.operationRecord(by.id);
       if (other === undefined || toQuorateError(error).code !== 'version-mismatch') throw error;
-      return other.operation;
+      return repeated(other.operation, given);
     }
     this.resume();
     return operation;

@@ -156,8 +156,15 @@ async function findChange(
   change: string | undefined,
 ): Promise<PastChange> {
   const index = change === undefined ? undefined : indexOf(change);
+  // Controllers before 0.3.0 ignore `through`.
   const before = index === undefined ? undefined : index + 1;
-  const { changes, forgotten } = await client.request('model.history', { kind, ref, before, limit: 1 });
+  const { changes, forgotten } = await client.request('model.history', {
+    kind,
+    ref,
+    before,
+    through: change,
+    limit: 1,
+  });
   const [found] = changes;
   if (found !== undefined && (change === undefined || formatPosition(found.position) === change)) return found;
   throw new QuorateError(
