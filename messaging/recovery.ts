@@ -6,6 +6,7 @@
  * recommended, in the order of a Raft election (Ongaro, section 3.6.1): the later term of the last entry, then the longer log.
  * This order also holds for removed members: a log that is more up to date holds every committed entry that the other one holds.
  */
+import { awaitedMembers, isRecovering } from './health/voters.js';
 import { relateTimelines, type Timeline } from './position.js';
 import type { Held, NodeStatus, SilentMember } from './schemas/status.js';
 
@@ -22,7 +23,7 @@ export interface Survivor {
   readonly applied: number;
   readonly timeline: Timeline | null;
   readonly leader: string | null;
-  /** False if damaged entries were dropped from the log and not received again: acknowledged entries may be missing. */
+  /** False if acknowledged entries may be missing: damaged ones were dropped, or the directory is a copy. */
   readonly logWhole: boolean;
   /** Number of entities in the controller's model; null: an older version does not report it. */
   readonly entities: number | null;
@@ -83,7 +84,9 @@ function obstacleOf(
   if (starting !== undefined)
     return { code: 'recovery-running', message: `${starting.node} is starting, or is being recovered` };
   const inOffice = survivors.filter(({ removed }) => !removed).map(({ node }) => node);
-  const heard = new Set(inOffice);
+  const present = members.filter(({ node }) => inOffice.includes(node));
+  const mayVote = willAllVote(present) ? present : present.filter((status) => !isRecovering(status));
+  const heard = new Set(mayVote.map(({ node }) => node));
   // A joint configuration needs a majority of both halves, so losing one of them loses the quorum.
   const hasQuorum = heard.size > 0 && halves.every((half) => half.length === 0 || count(half, heard) > half.length / 2);
   if (!hasQuorum) return null;
@@ -92,6 +95,15 @@ function obstacleOf(
     code: 'quorum-present',
     message: `${count(voters, heard)} of ${voters.length} voters are heard: they can elect a leader`,
   };
+}
+
+/** Whether members that lost entries will vote again without help: nobody is absent, and a voter holds a whole log or a copy. */
+function willAllVote(present: readonly NodeStatus[]): boolean {
+  const isAnyAbsent = present.some(
+    ({ raft }) => raft !== null && awaitedMembers(raft.configuration, present).length > 0,
+  );
+  const voters = present.filter(({ node, raft }) => membershipOf(node, raft) === 'voter');
+  return !isAnyAbsent && voters.some(({ alarms }) => !alarms.some(({ code }) => code === 'log-damaged'));
 }
 
 /** Which acknowledged writes certainly survive if `chosen` continues and members with a newer log are left behind. */
@@ -148,7 +160,7 @@ function byUpToDate(one: Survivor, other: Survivor): number {
 }
 
 function survivorOf(status: NodeStatus): Survivor[] {
-  const { node, state, raft, position, alarms, held } = status;
+  const { node, state, raft, position, held } = status;
   const isRemoved = state === 'removed' && held !== null;
   if (!isRemoved && (state !== 'member' || raft === null)) return [];
   const log = held ?? raft;
@@ -162,7 +174,7 @@ function survivorOf(status: NodeStatus): Survivor[] {
       applied: raft?.applied ?? position?.index ?? 0,
       timeline: position?.timeline ?? null,
       leader: raft?.leader ?? null,
-      logWhole: !alarms.some(({ code }) => code === 'log-damaged'),
+      logWhole: !isRecovering(status),
       entities: held?.entities ?? null,
       lastChangeAt: held?.lastChangeAt ?? null,
       lacks: 0,

@@ -28,10 +28,12 @@ import {
 } from './reasons.js';
 import { surroundingReasons } from './surroundings.js';
 import {
+  awaitedMembers,
   type Inability,
   inabilitiesInWords,
   inabilityOf,
   isFullBy,
+  isRecovering,
   majoritiesOf,
   majority,
   spareVoters,
@@ -170,6 +172,13 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[]): Health {
     return result('bad', sentence, reasons, null, noWrites);
   }
   const blank = rows.filter((row) => row.record?.status.state === 'blank');
+  if (reasons.some(({ code }) => code === 'earlier-cluster'))
+    return result(
+      'bad',
+      `NO CLUSTER: no member is heard, only ${plural(blank.length, 'blank controller')}`,
+      reasons,
+      null,
+    );
   const expected = Math.max(...blank.map((row) => row.record?.status.bootstrapExpect ?? 0), 0);
   const waiting = blank.filter((row) => row.record?.status.bootstrapExpect === expected).length;
   const missing = expected - waiting;
@@ -261,6 +270,24 @@ function withoutLeader(
       null,
       noWrites,
     );
+  }
+  const awaited = awaitedMembers(
+    configuration,
+    rows.flatMap((row) => (heard.has(row.id) ? (row.record?.status ?? []) : [])),
+  );
+  const mayVote = (id: string): boolean => heard.has(id) && !isRecovering(facts.nodes.get(id)?.status);
+  if (awaited.length > 0 && spareVoters(configuration, mayVote) < 0) {
+    const recovering = voters.filter((id) => heard.has(id) && !mayVote(id));
+    const reason: Reason = {
+      code: 'no-quorum',
+      level: 'bad',
+      sentence: `${inOrder(recovering)} lost log entries, and may not vote without an answer from ${inOrder(awaited)}.`,
+      remedy: `Start ${inOrder(awaited)}. If that is impossible for good, run \`quorate recover\` in a shell.`,
+      node: awaited[0] ?? null,
+    };
+    const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;
+    const sentence = `NO QUORUM: ${count}, ${majority(configuration.voters.length)} needed; no writes`;
+    return result('bad', sentence, [reason, ...reasons], null, noWrites);
   }
   const since = Math.max(
     ...[...facts.nodes.values()]

@@ -213,6 +213,11 @@ export function keepersOf(facts: ClusterFacts): readonly MemberRow[] {
   return membersOf(facts).filter((row) => row.record !== null && row.record.status.state !== 'blank');
 }
 
+/** Whether this blank controller begins no cluster, because it has seen a sign of an earlier one. */
+export function knowsEarlierCluster({ alarms }: NodeStatus): boolean {
+  return alarms.some(({ code }) => code === 'earlier-cluster');
+}
+
 function rankOf(row: MemberRow): number {
   if (row.membership !== 'none') return 0;
   return row.record?.status.state === 'removed' ? 2 : 1;

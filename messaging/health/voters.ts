@@ -8,9 +8,9 @@ import { acknowledgedMsMax } from './limits.js';
 
 /**
  * Why a voter does not count: it is not heard, it has not answered a new leader yet, its disk is full, it needs a snapshot
- * first, or it does not acknowledge entries.
+ * first, it does not acknowledge entries, or it has lost entries and is receiving them again.
  */
-export type Inability = 'away' | 'unheard' | 'full' | 'behind' | 'unanswered';
+export type Inability = 'away' | 'unheard' | 'full' | 'behind' | 'unanswered' | 'recovering';
 
 export interface Evidence {
   /** The leader's replication state for the voter; may be missing for the leader itself. */
@@ -24,12 +24,27 @@ export interface Evidence {
 export const isFullBy = (status: NodeStatus | null | undefined): boolean =>
   status?.alarms.some(({ code }) => code === 'storage-full') === true;
 
+/** Whether the member lacks entries that it had acknowledged. It does not count as a voter until it has them again. */
+export const isRecovering = (status: NodeStatus | null | undefined): boolean =>
+  status?.alarms.some(({ code }) => code === 'past-lost' || code === 'log-damaged') === true;
+
+/**
+ * The absent controllers without which recovering members cannot vote again while there is no leader. Learners are among
+ * them, because any member may hold the lost entries.
+ */
+export function awaitedMembers(configuration: ConfigurationView, heard: readonly NodeStatus[]): readonly string[] {
+  const { voters, votersOutgoing, learners } = configuration;
+  const needed = [...voters, ...votersOutgoing, ...learners, ...heard.flatMap(({ raft }) => raft?.waitsFor ?? [])];
+  return [...new Set(needed)].filter((id) => !heard.some(({ node }) => node === id));
+}
+
 export function inabilityOf({ progress, status, leads }: Evidence): Inability | null {
   if (!leads && progress?.active !== true) return 'away';
   if (status?.state === 'damaged') return 'away';
   // Leaders of earlier versions do not report this; use the member's own alarm instead.
   if (progress?.full ?? isFullBy(status)) return 'full';
   if (leads) return null;
+  if (isRecovering(status)) return 'recovering';
   if (isUnheard(progress)) return 'unheard';
   if (progress?.state === 'snapshot') return 'behind';
   return isStalled(progress) ? 'unanswered' : null;
@@ -63,6 +78,7 @@ const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolea
   unheard: (names, areMany) => `${names} ${areMany ? 'have' : 'has'} not answered the new leader yet`,
   unanswered: (names, areMany) => `${names} ${areMany ? 'acknowledge' : 'acknowledges'} no entries`,
   behind: (names, areMany) => `${names} ${areMany ? 'need' : 'needs'} a snapshot first`,
+  recovering: (names, areMany) => `${names} ${areMany ? 'are' : 'is'} receiving lost entries again`,
 };
 
 /** `the disks of n2 and n3 are full; n4 is away`; empty where all are able. */

@@ -278,6 +278,26 @@ export const apiVerbs = {
     params: z.object({}),
     result: z.object({}),
   },
+  'loss.acknowledge': {
+    summary: 'Ends the alarm `voted-after-loss` of a member, after an operator has compared the models.',
+    to: 'node',
+    changes: true,
+    since: 5,
+    params: none,
+    result: z.object({
+      /** False if the member did not have the alarm. */
+      acknowledged: z.boolean(),
+    }),
+  },
+  'cluster.bootstrap': {
+    summary:
+      'Lets a blank controller with `--bootstrap-expect` begin a cluster although an earlier one had this name. Refused with `cluster-exists` while a member is heard.',
+    to: 'node',
+    changes: true,
+    since: 5,
+    params: none,
+    result: none,
+  },
   'snapshot.create': {
     summary: 'Writes a snapshot of the model to a file on a controller.',
     to: 'node',

@@ -131,6 +131,8 @@ export const nodeStatusSchema = z.object({
   logTimeline: timelineSchema.nullable().default(null),
   /** Present for members, and for removed ones that no recovery left behind; null if there is nothing to recover. */
   held: heldSchema.nullable().default(null),
+  /** True if the data directory was found to be a copy during the present timeline. */
+  copied: z.boolean().optional(),
   silent: z.array(silentMemberSchema).default([]),
   raft: z
     .object({
@@ -149,6 +151,8 @@ export const nodeStatusSchema = z.object({
       transferringTo: z.string().nullable(),
       /** For a leader: whether it hears a quorum of voters. For a follower: whether it hears a leader. */
       hasQuorum: z.boolean(),
+      /** For a member that lost entries and has no leader: the controllers whose answers it needs before it votes again. */
+      waitsFor: z.array(z.string()).optional(),
       /** Leader only: milliseconds for which entries have waited without any commit. */
       stalledMs: z.number().optional(),
       /** Leader only: the `stalledMs` from which writes count as failing, given the timing and the disks. Absent: 1,000. */

@@ -535,14 +535,14 @@ export class Member implements Replica {
   }
 
   /**
-   * Stops this process, because a newer process has used the same id: on a copy of this directory, or after the clock went
-   * back.
+   * Stops this member, because a later life has used the same id. `mayBeEnded` in the error: that life may belong to an
+   * earlier process whose clock was ahead, and not to another running one.
    */
   #giveWay(life: number): void {
-    this.#options.storage.raft.beginAfter(life);
-    this.#fail(
-      new QuorateError('id-in-use', `${this.#options.nodeId} has spoken elsewhere since this process started`),
-    );
+    const { storage, nodeId, clock } = this.#options;
+    storage.raft.beginAfter(life);
+    const details = { mayBeEnded: life > clock.now() || !this.core.hasPromised };
+    this.#fail(new QuorateError('id-in-use', `${nodeId} has spoken elsewhere since this process started`, { details }));
   }
 
   #onRemoved(removal: NonNullable<Ready['removed']>): void {

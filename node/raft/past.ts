@@ -153,8 +153,13 @@ function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }
   nameDebt(s, last);
 }
 
+/** Members without whose answer this doubtful member cannot vote again; none while a leader can name its debt. */
+export function awaitedEnds(s: MemberState): readonly NodeId[] {
+  return s.isDoubtful && s.leader === undefined ? missingEnds(s) : [];
+}
+
 /** Members that have not reported the end of their log yet. */
-export function missingEnds(s: MemberState): readonly NodeId[] {
+function missingEnds(s: MemberState): readonly NodeId[] {
   return othersHeardOf(s).filter((id) => !s.ends.has(id));
 }
 
@@ -179,6 +184,7 @@ function nameDebt(s: MemberState, debt: LogDebt): void {
 function doubt(s: MemberState): void {
   if (s.isDoubtful) return;
   s.debt = unknownDebt;
+  if (s.promisedIn > 0 && isVoter(s.configuration, s.id)) s.lateDoubts++;
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
 }
 

@@ -14,7 +14,7 @@ import {
 import { followLeader, handleAppend, handleHeartbeat, handleSnapshotOffer, installSnapshot } from './following.js';
 import { answerRemoved, applyChangesUpTo, handleRemoved, proposeConfChange } from './membership.js';
 import { isWellFormed } from './messages.js';
-import { askPasts, hearPasts, missingEnds, noteSpeaker, takePasts } from './past.js';
+import { askPasts, awaitedEnds, hearPasts, noteSpeaker, takePasts } from './past.js';
 import { handlePropose, handleProposeReply, propose } from './proposals.js';
 import { confirmReads, flushReads, handleReadIndex, handleReadIndexReply, readIndex, readsDue } from './reads.js';
 import { handleAppendReply, handleHeartbeatReply, ownLogPersisted, replicate, tickReplication } from './replication.js';
@@ -203,8 +203,15 @@ export class Raft implements RaftCore {
   }
 
   waitsFor(): readonly NodeId[] {
-    const s = this.#state;
-    return s.isDoubtful && s.leader === undefined ? missingEnds(s) : [];
+    return awaitedEnds(this.#state);
+  }
+
+  get hasPromised(): boolean {
+    return this.#state.promisedIn > 0;
+  }
+
+  get lateDoubts(): number {
+    return this.#state.lateDoubts;
   }
 
   setWritable(writable: Writable): void {

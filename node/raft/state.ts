@@ -155,6 +155,8 @@ export class MemberState {
   hasAnswered = false;
   /** The term of the last promise in this life; 0 before the first. */
   promisedIn: Term = 0;
+  /** See `RaftCore.lateDoubts`. */
+  lateDoubts = 0;
   /** The last promise of this member that its disk knows of, or that it has been told of and has answered for. */
   standing: Pick<KnownPast, 'term' | 'index'>;
   /** The record of other members' promises. */

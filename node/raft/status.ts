@@ -1,5 +1,6 @@
 /** The status of a member for observers outside the core: a copy, made on request. */
 import { isLearner, isVoter } from './configuration.js';
+import { awaitedEnds } from './past.js';
 import { quorumHasRoom } from './replication.js';
 import type { MemberState } from './state.js';
 import type { ProgressView, RaftStatus } from './types.js';
@@ -28,6 +29,7 @@ export function statusOf(s: MemberState): RaftStatus {
     leaderSilentTicks: lead ? 0 : s.electionElapsed,
     timing: { heartbeatTicks, electionTimeoutTicks, syncTicks },
     quorumHasRoom: lead === undefined || quorumHasRoom(s, lead),
+    waitsFor: awaitedEnds(s),
     progress: lead ? progressOf(s) : [],
   };
 }

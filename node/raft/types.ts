@@ -439,6 +439,8 @@ export interface RaftStatus {
   readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & { readonly syncTicks: number };
   /** Leader only: whether the voters that take new commands are a quorum. */
   readonly quorumHasRoom: boolean;
+  /** See `RaftCore.waitsFor`. */
+  readonly waitsFor: readonly NodeId[];
   /** Leader only; sorted by id, including the leader itself. */
   readonly progress: readonly ProgressView[];
 }
@@ -565,6 +567,13 @@ export interface RaftCore {
   readonly isDoubtful: boolean;
   /** On a doubtful member without a leader: the members that have not yet reported where their log ends. */
   waitsFor(): readonly NodeId[];
+  /** Whether this member has voted or acknowledged during this life. */
+  readonly hasPromised: boolean;
+  /**
+   * How often this voter learned of a lost past only after it had voted or acknowledged during this life. Those promises may
+   * have elected a leader that lacks committed entries, which nothing in the core can repair.
+   */
+  readonly lateDoubts: number;
   /** Whether `ready` would return work. */
   hasReady(): boolean;
   /**

@@ -9,6 +9,7 @@
  *     lock.db      the lock of the directory
  *     raft.db      the log, the hard state, and the identity of the owner
  *     model.db     the model with its position
+ *     write-mark.N an empty file whose name shows an older copy of raft.db
  *     history.db   events that were published and heard
  *     staging/     a snapshot that is being received
  *     restore/     a snapshot to be restored, and the model made from it
@@ -147,7 +148,11 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     raft = new SqliteRaftStore(join(options.directory, raftFileName), { ...options, layOutLog: true });
     const model = openModel(options.directory, raft);
     dropDamagedTail({ raft, model });
-    if (raft.isCopy()) doubtCopy({ raft, model });
+    if (raft.isCopy()) {
+      doubtCopy({ raft, model });
+      // The original may have begun the cluster since, and voted in it.
+      raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
+    }
     raft.noteOrigin();
     return new FileStorage(options, lock, raft, model);
   } catch (error) {

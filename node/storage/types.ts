@@ -22,6 +22,10 @@ import type {
   SnapshotMeta,
   Term,
 } from '../raft/types.js';
+import type { Notes } from './log/state-rows.js';
+
+export type { Notes };
+
 import type { PreparedHash } from './model/hash-model.js';
 
 /** The owner of a directory. Written when the controller first becomes part of a cluster, and never changed after that. */
@@ -73,7 +77,7 @@ export interface BackgroundSync {
 }
 
 /** The log, the hard state, and the member's record about itself. */
-export interface RaftStore extends LogStore {
+export interface RaftStore extends LogStore, NoteStore {
   /** The log begins after this point. All zero, without a timeline, in a directory that has never had a snapshot. */
   compactionPoint(): CompactionPoint;
   hardState(): HardState;
@@ -88,6 +92,8 @@ export interface RaftStore extends LogStore {
   incarnationBefore(): number;
   /** Makes the next incarnation higher than this one, which other members have heard. Durable when it returns. */
   beginAfter(incarnation: number): void;
+  /** Begins the next incarnation, as opening the directory again would. No member may run meanwhile. */
+  renewIncarnation(): void;
   pasts(): readonly KnownPast[];
   removedMark(): RemovedMark | null;
   standalone(): boolean;
@@ -249,6 +255,8 @@ export interface InitialState {
   readonly members?: readonly Member[];
   /** Take the entities from this snapshot; without it the model begins empty. */
   readonly restoreFrom?: SnapshotFile;
+  /** Ids of earlier clusters whose routers are to follow this one. */
+  readonly predecessors?: readonly string[];
   /** The operation that began this history. */
   readonly operation?: Operation;
 }
@@ -368,12 +376,16 @@ export interface PreparedModeChange {
   commit(onStep?: (step: ModeChangeStep) => void): void;
 }
 
+/** Small facts that outlast a restart. */
+export interface NoteStore {
+  notes(): Notes;
+  /** Durable when it returns, unless the disk is full. An undefined value deletes that note. */
+  note(changes: Notes): void;
+}
+
 /** The data directory of a controller, which is in a cluster or standalone, and can change from one to the other. */
 export interface ControllerStorage extends Storage {
-  readonly raft: RaftStore & {
-    /** Whether the controller is standalone and has no log. */
-    standalone(): boolean;
-  };
+  readonly raft: RaftStore;
   readonly model: SelfDurableModelStore;
   /** The listener is told of any damage found in the model or its snapshots. Readers of the log report damage there. */
   watchDamage(listener: (error: QuorateError) => void): void;

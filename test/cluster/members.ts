@@ -78,7 +78,7 @@ export async function startMember(options: StartMemberOptions): Promise<TestMemb
     bulk,
     cluster: clusterName,
     nodeId: id,
-    incarnation: storage.raft.incarnation(),
+    incarnation: () => storage.raft.incarnation(),
     clusterId: () => clusterId,
     logTimeline: () => storage.model.meta()?.logTimeline ?? null,
     onOtherLog: () => undefined,

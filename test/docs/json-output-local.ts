@@ -185,6 +185,15 @@ export const resetSchema = z.object({
   backup: z.string().nullable(),
 });
 
+export const bootstrapSchema = z.object({
+  /** The controllers that wait to form a cluster. */
+  controllers: z.array(z.string()),
+  /** What they know of an earlier cluster of this name. */
+  signs: z.array(z.string()),
+  /** The id of the new cluster; null with `--dry-run`. */
+  clusterId: z.string().nullable(),
+});
+
 export const recoverSchema = z.object({
   /** The survivor that continues the cluster. */
   node: z.string(),

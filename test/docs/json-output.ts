@@ -282,6 +282,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'check nats': { schema: local.natsCheckSchema, source: 'natsCheckSchema' },
   doctor: { schema: local.doctorSchema, source: 'doctorSchema' },
   reset: { schema: local.resetSchema, source: 'resetSchema' },
+  bootstrap: { schema: local.bootstrapSchema, source: 'bootstrapSchema' },
   recover: { schema: local.recoverSchema, source: 'recoverSchema' },
   'router enrol': { schema: local.routerEnrolSchema, source: 'routerEnrolSchema' },
   'auth init': { schema: local.authInitSchema, source: 'authInitSchema' },

@@ -4,11 +4,15 @@
  */
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
+import { subjectsOf } from '../../messaging/subjects.js';
 import type { Clock } from '../../node/cluster/clock.js';
 import { answerPeer, type PeerSources } from '../../node/server/api/peers.js';
 import { isLate } from '../../node/server/leader/late-joins.js';
+import { EarlierCluster } from '../../node/server/start/earlier-cluster.js';
 import { type ClusterPlan, Founding, foundersAmong } from '../../node/server/start/founding.js';
 import type { HeardStatus } from '../../node/server/watch/status-board.js';
+import type { Notes } from '../../node/storage/index.js';
 import { type Random, seededRandom } from '../support/random.js';
 import { nodeStatus } from '../workflows/world.js';
 
@@ -21,8 +25,10 @@ class Machine {
   lastIndex = 1;
   leader: string | null = null;
   startedAt = 0;
+  notes: Notes = {};
   heard = new Map<string, HeardStatus>();
   founding: Founding | undefined;
+  onStatus: ((status: NodeStatus) => void) | undefined;
   constructor(readonly id: string) {}
 
   status(): NodeStatus {
@@ -108,7 +114,30 @@ class World {
     machine.heard = new Map();
     machine.startedAt = this.now;
     const others = (): readonly Machine[] => this.machines.filter(({ id, founding }) => id !== machine.id && founding);
+    const notes = {
+      notes: () => machine.notes,
+      note: (changes: Notes) => Object.assign(machine.notes, changes),
+    };
+    const earlier = new EarlierCluster({
+      cluster: 'test',
+      nodeId: machine.id,
+      connection: { subscribe: () => ({ unsubscribe: () => undefined }) } as unknown as NatsConnection,
+      subjects: subjectsOf('test'),
+      clock: this.clock(),
+      notes,
+      alarms: { raise: () => undefined, clear: () => undefined },
+      onStatus: (listener) => {
+        machine.onStatus = listener;
+        return () => {
+          machine.onStatus = undefined;
+        };
+      },
+      backups: async () => [],
+      routerHeartbeatMs: 1_000,
+    });
     const founding: Founding = new Founding({
+      notes,
+      earlier,
       ...{ nodeId: machine.id, expected: 3, clock: this.clock(), log: { info: () => undefined } },
       transport: {
         request: (to, verb, body) =>
@@ -178,8 +207,11 @@ class World {
     for (const machine of this.machines) {
       if (machine.founding === undefined) continue;
       const heard = { status: machine.status(), heardAtMs: this.now, strays: 0, strayAtMs: 0 };
-      for (const other of this.machines)
-        if (other !== machine && this.reaches(machine.id, other.id)) other.heard.set(machine.id, heard);
+      for (const other of this.machines) {
+        if (other === machine || !this.reaches(machine.id, other.id)) continue;
+        other.heard.set(machine.id, heard);
+        other.onStatus?.(heard.status);
+      }
     }
   }
 
@@ -190,6 +222,16 @@ class World {
     else this.#cut.delete(`${one}>${other}`);
     const machine = random.pick(this.machines);
     if (random.chance(0.3) && machine.founding !== undefined) this.start(machine);
+  }
+
+  isolate({ id }: Machine): void {
+    for (const other of this.machines) this.#cut.add(`${id}>${other.id}`).add(`${other.id}>${id}`);
+  }
+
+  /** Starts the machine again, on an empty directory. */
+  empty(machine: Machine): void {
+    Object.assign(machine, { plan: undefined, notes: {}, lastIndex: 1, leader: null });
+    this.start(machine);
   }
 
   calm(): void {
@@ -235,6 +277,35 @@ for (const count of [3, 4]) {
     t.log(`${left} founders were left blank`);
   });
 }
+
+test('a founder that was away since the founding does not hand the plan to an emptied directory', async (t) => {
+  const world = new World(seededRandom(1), 3);
+  const [first, emptied, late] = world.machines as [Machine, Machine, Machine];
+  world.calm();
+  await world.run(calmMs, false);
+  // The late founder holds the plan and nothing else, and the only member with the later entries is away.
+  late.lastIndex = 1;
+  world.isolate(first);
+  world.empty(emptied);
+  world.start(late);
+  await world.run(calmMs, false);
+  t.deepEqual([emptied.plan, late.leader], [undefined, null]);
+});
+
+test('spare machines that have heard a cluster begin no other while it is silent, not even after a restart', async (t) => {
+  const world = new World(seededRandom(1), 6);
+  world.calm();
+  await world.run(calmMs, false);
+  const spares = world.machines.filter(({ plan }) => plan === undefined);
+  t.is(spares.length, 3);
+  for (const member of world.machines) if (!spares.includes(member)) world.isolate(member);
+  for (const spare of spares) world.start(spare);
+  await world.run(calmMs, false);
+  t.is(world.served.size, 1);
+  for (const spare of spares) spare.founding?.overruleSigns();
+  await world.run(calmMs, false);
+  t.is(world.served.size, 2, 'an operator decided');
+});
 
 test('founders are the expected number of waiting controllers, by id; none while a cluster is heard', (t) => {
   const blank = (id: string, bootstrapExpect: number | null = 3): NodeStatus => ({

@@ -25,6 +25,8 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
         lastIndex: () => 5,
         markRemoved: () => undefined,
         markDamaged: () => undefined,
+        notes: () => ({}),
+        note: () => undefined,
       },
       model: {
         meta: () => {

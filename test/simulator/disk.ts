@@ -46,6 +46,7 @@ import type {
   InitialState,
   InstallRequest,
   KindDifference,
+  Notes,
   PersistBatch,
   RaftStore,
   RemovedMark,
@@ -326,7 +327,8 @@ class SimulatedRaftStore implements RaftStore {
   #hardState: HardState;
   #unwrittenMark: RemovedMark | undefined;
   #pasts: readonly KnownPast[];
-  readonly #incarnationBefore: number;
+  #incarnationBefore: number;
+  #notes: Notes = {};
 
   constructor(disk: SimulatedDisk, surroundings: DiskSurroundings) {
     this.#disk = disk;
@@ -396,6 +398,19 @@ class SimulatedRaftStore implements RaftStore {
     this.#refuseFull();
     this.#disk.incarnation = Math.max(incarnation, this.#disk.incarnation);
     this.#disk.pastsKeptBy = this.#disk.incarnation;
+  }
+
+  renewIncarnation(): void {
+    this.#incarnationBefore = this.#disk.incarnation;
+    this.beginAfter(incarnationAfter(this.#incarnationBefore, this.#surroundings.now()));
+  }
+
+  notes(): Notes {
+    return this.#notes;
+  }
+
+  note(changes: Notes): void {
+    this.#notes = { ...this.#notes, ...changes };
   }
 
   pasts(): readonly KnownPast[] {

@@ -26,6 +26,7 @@ import {
   contextRemoveCommand,
   contextUseCommand,
 } from './context.js';
+import { bootstrapCommand } from './controller/bootstrap.js';
 import { doctorCommand } from './controller/doctor.js';
 import { logLevelCommand } from './controller/log-level.js';
 import { nodeCommand } from './controller/node.js';
@@ -134,6 +135,7 @@ export const commands: readonly Command[] = [
   contextListCommand,
   contextRemoveCommand,
   nodeCommand,
+  bootstrapCommand,
   logLevelCommand,
   checkGroup,
   checkNatsCommand,

@@ -29,7 +29,7 @@ export interface NatsTransportOptions {
   readonly bulk: NatsConnection;
   readonly cluster: string;
   readonly nodeId: string;
-  readonly incarnation: number;
+  readonly incarnation: () => number;
   /** Protocol versions of this controller; default: all that this build understands. */
   readonly protocol?: VersionRange;
   /** Null if this controller belongs to no cluster; then it neither sends nor receives Raft messages. */
@@ -92,7 +92,13 @@ export class NatsTransport implements Transport {
   /** Encodes a message. The leader usually sends the same entries to all followers in turn, so the last encoding is reused. */
   #encode(clusterId: string, message: Message): Uint8Array {
     const { incarnation, logTimeline, protocol = supportedVersions } = this.#options;
-    const envelope = { protocol, clusterId, incarnation, logTimeline: logTimeline(), message: toWire(message) };
+    const envelope = {
+      protocol,
+      clusterId,
+      incarnation: incarnation(),
+      logTimeline: logTimeline(),
+      message: toWire(message),
+    };
     if (message.type !== 'append' || message.entries.length === 0) return encodeRaftMessage(envelope);
     // Within a term, a leader's log has one entry at each index, so these fields identify the bytes.
     const { term, prevIndex, prevTerm, commit, entries } = message;

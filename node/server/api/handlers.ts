@@ -66,6 +66,10 @@ export interface HandlerSources {
   onSnapshot(position: Position): void;
   /** Compares the models of the members now; leader only. */
   compareModelsNow(): void;
+  /** Lets a blank controller begin a cluster in spite of the signs of an earlier one. */
+  overruleSigns(): void;
+  /** Ends the alarm `voted-after-loss`. Returns whether it was raised. */
+  acknowledgeLoss(by: string): boolean;
 }
 
 /** Rows searched in one piece, which takes some milliseconds, with a filter too. */
@@ -245,6 +249,13 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
 
     'model.compare': () => {
       sources.compareModelsNow();
+      return {};
+    },
+
+    'loss.acknowledge': (_params, { from }) => ({ acknowledged: sources.acknowledgeLoss(from) }),
+
+    'cluster.bootstrap': () => {
+      sources.overruleSigns();
       return {};
     },
 

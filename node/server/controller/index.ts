@@ -51,6 +51,7 @@ export class Controller {
   readonly #watches: Watches;
   readonly #replica: LocalReplica;
   readonly #services: Services;
+  #hasRenewedIncarnation = false;
 
   constructor(options: ControllerOptions) {
     this.#parts = new Parts(options, {
@@ -152,6 +153,12 @@ export class Controller {
    */
   failed(error: unknown): void {
     const failure = toQuorateError(error);
+    // Only once, because two running processes would otherwise outbid each other for ever.
+    if (failure.details?.['mayBeEnded'] === true && !this.#hasRenewedIncarnation) {
+      this.#hasRenewedIncarnation = true;
+      this.#services.setLeading(false);
+      return void setImmediate(() => this.#renewIncarnation());
+    }
     // Missing files may first show as another error, for example in a compaction.
     const lost = this.#common.storage.lostFile();
     if (lost === null && failure.code !== 'damaged') return this.#common.onFatal(error);
@@ -172,6 +179,20 @@ export class Controller {
     this.#stopMember();
     this.#watches.lostPast.stop();
     this.#watches.directory.reportLoss(found);
+    this.#status.now();
+  }
+
+  /** Starts the member again, in a life later than the one that an earlier process with a wrong clock has left behind. */
+  #renewIncarnation(): void {
+    const { storage, log } = this.#common;
+    if (this.#replica.member === undefined) return;
+    this.#stopMember();
+    storage.raft.renewIncarnation();
+    log.info('an earlier process had a later incarnation; continuing above it', {
+      incarnation: storage.raft.incarnation(),
+    });
+    if (this.#state.now === 'member') this.#startMember();
+    else this.#replica.createMember().start();
     this.#status.now();
   }
 

@@ -7,7 +7,7 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import { NatsTransport } from '../../cluster/transport/nats-transport.js';
-import { BackupFolder, backupsFolderName, transferFolderName } from '../../storage/index.js';
+import { BackupFolder, backupsFolderName, type CataloguedSnapshot, transferFolderName } from '../../storage/index.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
 import type { PeerSources } from '../api/peers.js';
@@ -20,8 +20,10 @@ import { RestoreFiles } from '../operations/restore-files.js';
 import { EventPublisher } from '../publish/events.js';
 import { StatusPublisher } from '../publish/status.js';
 import { LocalReplica } from '../replica/local-replica.js';
+import { serviceLimits } from '../routers/index.js';
 import { unusedPlan } from '../start/beginnings.js';
 import { Candidate } from '../start/candidate.js';
+import { EarlierCluster } from '../start/earlier-cluster.js';
 import { type ClusterPlan, Founding } from '../start/founding.js';
 import { Recovery } from '../start/recovery.js';
 import { Seat } from '../start/seat.js';
@@ -142,7 +144,8 @@ export class Parts {
     mkdirSync(backupDirectory, { recursive: true });
     const transport = new NatsTransport({
       ...{ control: connections.control, bulk: connections.bulk },
-      ...{ cluster: config.cluster, nodeId, incarnation, protocol },
+      ...{ cluster: config.cluster, nodeId, protocol },
+      incarnation: () => storage.raft.incarnation(),
       clusterId: () => state.clusterId(),
       logTimeline: () => state.logTimeline(),
       onOtherLog: (from, timeline, relation) => this.watches.timelines.otherLog(from, timeline, relation),
@@ -165,8 +168,22 @@ export class Parts {
   }
 
   #createFounding({ begin }: StateChanges): Founding {
-    const { config, storage, clock, log, transport } = this.common;
+    const { config, storage, clock, log, transport, connections, subjects } = this.common;
+    const earlier = new EarlierCluster({
+      cluster: config.cluster,
+      nodeId: config.nodeId,
+      connection: connections.service,
+      subjects,
+      clock,
+      notes: storage.raft,
+      alarms: this.watches.alarms,
+      onStatus: (listener) => this.watches.board.onStatus(listener),
+      backups: async () => (config.backup === undefined ? [] : listOnce(config.backup.directory)),
+      routerHeartbeatMs: config.routerHeartbeatMs ?? serviceLimits.heartbeatMs,
+    });
     return new Founding({
+      earlier,
+      notes: storage.raft,
       ...{ nodeId: config.nodeId, clock, log, transport, seat: this.#seat },
       expected: config.bootstrapExpect,
       heard: () => this.watches.board.all(),
@@ -227,6 +244,8 @@ export class Parts {
       operations: () => this.services.operations,
       status: () => this.report.status(),
       compareModelsNow: () => this.services.compareModelsNow(),
+      overruleSigns: () => this.founding.overruleSigns(),
+      acknowledgeLoss: (by) => this.watches.lostPast.acknowledge(by),
       onSnapshot: (position) =>
         events.cluster('snapshot.taken', {
           position,
@@ -254,5 +273,14 @@ export class Parts {
       discardRestore: (sha256) => this.#restoreFiles.discard(sha256),
       history: (body) => this.history.answerPeer(body),
     };
+  }
+}
+
+async function listOnce(backupDirectory: string): Promise<readonly CataloguedSnapshot[]> {
+  const folder = new BackupFolder(backupDirectory);
+  try {
+    return await folder.run('list');
+  } finally {
+    folder.close();
   }
 }

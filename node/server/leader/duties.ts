@@ -66,6 +66,7 @@ export class LeaderDuties {
     this.#gateKeeper = new GateKeeper(options);
     this.#modelWatch = new ModelWatch({
       ...options,
+      notes: options.storage.raft,
       everyMs: options.compareEveryMs,
       members: () => {
         const configuration = options.storage.model.meta()?.configuration;
@@ -78,6 +79,8 @@ export class LeaderDuties {
     const stopStatuses = board.onStatus((status) => {
       if (status.raft?.role === 'leader' && status.node !== nodeId && sameHistory(status.position, storage))
         events.heardPublished(status.publishedIndex);
+      if (status.state === 'member' && status.clusterId === storage.model.meta()?.clusterId)
+        this.#modelWatch.heard(status);
     });
     this.#stopListening = () => {
       stopHearing();
@@ -150,6 +153,7 @@ export class LeaderDuties {
   /** A change of membership was applied at `index`. */
   configured(index: number, before: Configuration, after: Configuration): void {
     const { events, storage } = this.#options;
+    this.#modelWatch.membersChanged();
     const role = (configuration: Configuration, id: string): 'voter' | 'learner' | undefined =>
       configuration.voters.includes(id) ? 'voter' : configuration.learners.includes(id) ? 'learner' : undefined;
     const ids = new Set([...before.voters, ...before.learners, ...after.voters, ...after.learners]);
@@ -197,6 +201,7 @@ export class LeaderDuties {
       // A new leader also reports the first answer of each member, because an earlier leader may have reported it as away.
       if (was === isConnected || (isConnected && !progress.everHeard)) continue;
       this.#connected.set(id, isConnected);
+      if (was === false) this.#modelWatch.membersChanged();
       const peers = [{ id }];
       const message = was === undefined ? `${id} follows ${nodeId}` : `${id} answers again`;
       if (isConnected) events.cluster('peer.connected', { peers, message });

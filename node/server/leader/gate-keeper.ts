@@ -81,6 +81,7 @@ export class GateKeeper {
           index: result.entry.index,
           message: `all members understand version ${version}: the feature ${gate} is enabled. ${summary}`,
         });
+        this.look();
       } else this.#notBeforeMs = clock.monotonicMs() + againAfterMs;
     });
   }

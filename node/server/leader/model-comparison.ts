@@ -1,6 +1,12 @@
-/** The leader compares the members' models on a schedule, and raises an alarm that names those that differ. */
+/**
+ * The leader compares the members' models on a schedule, and at once when there is a reason. A difference raises an alarm that
+ * only a comparison of all members ends. The alarm is stored, and a former leader keeps it until the next one has taken it
+ * over, so that neither a restart nor an election makes the cluster look healthy.
+ */
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
+import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
+import type { NoteStore } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
@@ -10,52 +16,91 @@ export interface ModelWatchOptions {
   readonly log: Log;
   readonly alarms: Alarms;
   readonly events: EventPublisher;
+  readonly nodeId: string;
+  readonly notes: NoteStore;
   readonly everyMs: number;
   readonly members: () => readonly string[];
   readonly compare: (members: readonly string[]) => Promise<ModelComparison>;
 }
 
 export const compareEveryMsDefault = 600_000;
-/** A new leader compares soon, because the previous leader's alarms ended with its leadership. */
-const firstAfterMaxMs = 30_000;
+/** Delay of a new leader's first comparison, and of the next one if a doubt is not settled. */
+const soonMaxMs = 30_000;
 const alarmKey = 'model-differs';
 
 export class ModelWatch {
   readonly #options: ModelWatchOptions;
   #cancel: (() => void) | undefined;
   #comparing = false;
+  /** A comparison was asked for while another one ran. */
+  #isAskedAgain = false;
+  /** Members whose alarm `voted-after-loss` has led to a comparison. */
+  readonly #suspects = new Set<string>();
 
   constructor(options: ModelWatchOptions) {
     this.#options = options;
+    const { modelsDiffer } = options.notes.notes();
+    if (modelsDiffer !== undefined) this.#raise(modelsDiffer);
   }
 
+  /** As leader. */
   start(): void {
     this.stop();
-    this.#next(Math.min(firstAfterMaxMs, this.#options.everyMs));
+    this.#next(this.#isAlarmed ? 0 : this.#soonMs);
   }
 
   /** Compares now and restarts the schedule; does nothing unless this controller leads. */
   compareNow(): void {
-    if (this.#cancel === undefined || this.#comparing) return;
+    if (this.#cancel === undefined) return;
+    this.#isAskedAgain = this.#comparing;
+    if (this.#comparing) return;
     this.#cancel();
     this.#next(0);
+  }
+
+  membersChanged(): void {
+    if (this.#isAlarmed) this.compareNow();
+  }
+
+  /** Takes the status of every member, also while this controller does not lead. */
+  heard({ node, raft, alarms }: NodeStatus): void {
+    const leads = this.#cancel !== undefined;
+    const found = node === this.#options.nodeId ? undefined : alarms.find(({ code }) => code === alarmKey);
+    if (found !== undefined && !leads && raft?.role === 'leader') this.#clear();
+    if (found !== undefined && leads && !this.#isAlarmed) {
+      this.#raise(found);
+      this.compareNow();
+    }
+    if (!leads || !alarms.some(({ code }) => code === 'voted-after-loss')) return void this.#suspects.delete(node);
+    if (!this.#suspects.has(node)) this.compareNow();
+    this.#suspects.add(node);
   }
 
   stop(): void {
     this.#cancel?.();
     this.#cancel = undefined;
-    this.#options.alarms.clear(alarmKey);
+  }
+
+  get #isAlarmed(): boolean {
+    return this.#options.notes.notes().modelsDiffer !== undefined;
+  }
+
+  get #soonMs(): number {
+    return Math.min(soonMaxMs, this.#options.everyMs);
   }
 
   #next(delayMs: number): void {
     const cancel = this.#options.clock.after(delayMs, () => {
       const members = this.#options.members();
       this.#comparing = true;
-      const compared = members.length < 2 ? Promise.resolve() : this.#compare(members, cancel);
-      // The comparison was stopped or restarted meanwhile, so this run ends.
+      this.#isAskedAgain = false;
+      const compared = members.length < 2 ? Promise.resolve(this.#clear()) : this.#compare(members, cancel);
       void compared.finally(() => {
         this.#comparing = false;
-        if (this.#cancel === cancel) this.#next(this.#options.everyMs);
+        // The comparison was stopped or restarted meanwhile, so this run ends.
+        if (this.#cancel !== cancel) return;
+        const isInDoubt = this.#isAlarmed || this.#suspects.size > 0;
+        this.#next(this.#isAskedAgain ? 0 : isInDoubt ? this.#soonMs : this.#options.everyMs);
       });
     });
     this.#cancel = cancel;
@@ -74,12 +119,13 @@ export class ModelWatch {
   }
 
   #judge(comparison: ModelComparison): void {
-    const { alarms, events, log } = this.#options;
-    const { position, groups } = comparison;
+    const { notes, events, log } = this.#options;
+    const { position, groups, missing } = comparison;
     // No comparison was possible, so the last result still counts.
     if (position === null) return;
     if (groups.length < 2) {
-      alarms.clear(alarmKey);
+      // The member that differs may be the one that is away.
+      if (missing.length === 0) this.#clear();
       return log.debug('the models agree', { index: position.index, members: groups[0]?.nodes });
     }
     const { agreeing, differing } = minorityOf(comparison);
@@ -87,10 +133,8 @@ export class ModelWatch {
       agreeing.length === 0
         ? `${differing.join(' and ')} hold different models, and no majority says which is right`
         : `the model of ${differing.join(' and ')} differs from that of ${agreeing.join(' and ')}`;
-    const isNews = !alarms.list().some((alarm) => alarm.code === alarmKey && alarm.message === message);
-    alarms.raise(alarmKey, {
-      code: alarmKey,
-      severity: 'error',
+    const isNews = notes.notes().modelsDiffer?.message !== message;
+    this.#raise({
       message,
       remedy:
         agreeing.length === 0
@@ -100,5 +144,16 @@ export class ModelWatch {
     if (!isNews) return;
     log.error('models-differ', 'members hold different models', { found: message, index: position.index });
     events.cluster('model.differs', { position, message, peers: differing.map((id) => ({ id })) });
+  }
+
+  #raise({ message, remedy }: Pick<Alarm, 'message' | 'remedy'>): void {
+    const { notes, alarms } = this.#options;
+    if (notes.notes().modelsDiffer?.message !== message) notes.note({ modelsDiffer: { message, remedy } });
+    alarms.raise(alarmKey, { code: alarmKey, severity: 'error', message, remedy });
+  }
+
+  #clear(): void {
+    if (this.#isAlarmed) this.#options.notes.note({ modelsDiffer: undefined });
+    this.#options.alarms.clear(alarmKey);
   }
 }

@@ -242,6 +242,12 @@ export const logCodes = {
       'Damaged entries at the end of the log were dropped, and are requested again. Until then, the member does not vote.',
     remedy: 'Do nothing if it happens once. If it repeats, check the disk.',
   },
+  'voted-after-loss': {
+    level: 'error',
+    meaning:
+      'This member voted or acknowledged on an older copy of its directory before it could know that. Acknowledged writes may be lost.',
+    remedy: 'Run `quorate verify`, check your latest writes, and then run `quorate verify --acknowledge`.',
+  },
   'past-lost': {
     level: 'warn',
     meaning:

@@ -78,6 +78,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     position: meta?.position ?? null,
     logTimeline,
     held: isDamaged || log == null ? null : holdings.own(log),
+    ...(meta !== undefined && storage.raft.notes().copiedIn === meta.position.timeline.id && { copied: true }),
     silent: holdings.silent({ node: config.nodeId, clusterId, logTimeline }),
     raft: raft === null ? null : raftView(raft, replica?.appliedIndex ?? 0, sources.tickMs),
     // Do not read a damaged model again.
@@ -170,6 +171,7 @@ function raftView(raft: RaftStatus, applied: number, tickMs: number): NodeStatus
     transferringTo: raft.transferTarget ?? null,
     // With a long election timeout, a follower still names its leader long after the last message.
     hasQuorum: raft.leader !== undefined && raft.leaderSilentTicks * tickMs <= silenceMsMaxOf(raft, tickMs),
+    ...(raft.waitsFor.length > 0 && { waitsFor: [...raft.waitsFor] }),
     ...(raft.role === 'leader' && {
       stalledMs: raft.stalledTicks * tickMs,
       stalledMsMax: stalledMsMaxOf(raft, tickMs),

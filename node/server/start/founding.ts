@@ -6,6 +6,10 @@
  * Promises keep the attempts apart, and the quorum makes a second cluster impossible: a founder that is cut off with the
  * plan can elect nobody alone, a directory holds at most one plan, and N directories have only one majority.
  *
+ * A founder takes the plan only if its directory holds the promise for it. A directory without that promise may have replaced
+ * one that has voted, so it must be called back by a leader like any member that lost its data. Nobody promises after a sign
+ * of an earlier cluster: see `earlier-cluster.ts`.
+ *
  * `--bootstrap` begins with one voter, so no quorum keeps two such controllers apart, but the seat of the leader does: see
  * `seat.ts`. Founders take it too, so that nobody begins alone beside them.
  */
@@ -13,13 +17,16 @@ import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { knowsEarlierCluster } from '../../../messaging/health/members.js';
 import { timelineSchema } from '../../../messaging/position.js';
 import { type Member as MemberRecord, memberSchema, type NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import { createTimeline } from '../../cluster/start/timeline.js';
 import type { PeerVerb, Transport } from '../../cluster/transport/index.js';
+import type { NoteStore } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { HeardStatus } from '../watch/status-board.js';
+import type { EarlierCluster } from './earlier-cluster.js';
 import type { Seat } from './seat.js';
 
 /** The plan that each founder writes, the same on all. */
@@ -39,6 +46,8 @@ export interface FoundingOptions {
   readonly log: Pick<Log, 'info'>;
   readonly transport: Pick<Transport, 'request'>;
   readonly seat: Pick<Seat, 'take' | 'hold' | 'release'>;
+  readonly notes: NoteStore;
+  readonly earlier: Pick<EarlierCluster, 'sign' | 'hasSearched' | 'start' | 'stop' | 'report' | 'overrule'>;
   readonly heard: () => readonly HeardStatus[];
   /** Asks all controllers for their status now. */
   readonly collect: () => Promise<readonly NodeStatus[]>;
@@ -62,11 +71,7 @@ export class Founding {
   #stopLooking: (() => void) | undefined;
   #working = false;
   #promised: { readonly by: string; readonly clusterId: string; readonly atMs: number } | undefined;
-  #plan: ClusterPlan | undefined;
-  #adoptedAtMs = 0;
   #lastReason = '';
-  /** Founders that were heard as members. If one of them is blank later, it has lost its directory. */
-  readonly #wereMembers = new Set<string>();
   /** Whether this controller begins a cluster with itself as the only voter, or tries to. */
   #beginsAlone = false;
 
@@ -75,42 +80,58 @@ export class Founding {
   }
 
   start(): void {
-    this.#stopLooking ??= this.#options.clock.every(lookEveryMs, () => void this.#look());
+    const { clock, status, earlier } = this.#options;
+    if (status().state === 'blank') earlier.start();
+    this.#stopLooking ??= clock.every(lookEveryMs, () => void this.#look());
   }
 
   stop(): void {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
+    this.#options.earlier.stop();
   }
 
   // --------------------------------------------------------------------------------------------------- what others ask
 
   /** @throws QuorateError `cluster-exists` if a cluster exists or another one is being begun. */
   promise(by: string, { clusterId }: z.infer<typeof promiseAskSchema>): void {
-    const { nodeId, clock, status } = this.#options;
+    const { nodeId, clock, status, earlier, notes } = this.#options;
     const refuse = (because: string): never => {
       throw new QuorateError('cluster-exists', because);
     };
     const own = status();
     if (own.clusterId !== null) refuse(`${nodeId} belongs to the cluster ${own.clusterId} of this name`);
     if (this.#working || this.#beginsAlone) refuse(`${nodeId} is beginning a cluster of this name`);
+    if (earlier.sign !== undefined) refuse(`${nodeId} knows of an earlier cluster of this name: ${earlier.sign}`);
     const now = clock.monotonicMs();
     const held = this.#promised;
     const isOther = held !== undefined && held.clusterId !== clusterId && held.by !== by;
     if (isOther && now - held.atMs < promiseMs) refuse(`${nodeId} has promised ${held.by} to begin a cluster with it`);
+    notes.note({ promisedPlan: clusterId });
     this.#promised = { by, clusterId, atMs: now };
+  }
+
+  /** An operator wants a new cluster in spite of the signs of an earlier one. @throws QuorateError `cluster-exists` */
+  overruleSigns(): void {
+    const { status, earlier } = this.#options;
+    const there = [status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
+    if (there !== undefined)
+      throw new QuorateError('cluster-exists', `${there.node} belongs to the cluster ${there.clusterId} of this name`, {
+        remedy: `Use that cluster: \`quorate status\`. To give it up, stop ${there.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+      });
+    earlier.overrule();
   }
 
   /** The others have promised too: the cluster begins. @throws QuorateError `cluster-exists` */
   async begin(by: string, plan: ClusterPlan): Promise<void> {
-    const { nodeId, status } = this.#options;
+    const { nodeId, status, notes, adopt } = this.#options;
     if (status().clusterId === plan.clusterId) return;
-    const isPromised = this.#promised?.clusterId === plan.clusterId && !this.#working;
+    const isPromised = notes.notes().promisedPlan === plan.clusterId && !this.#working;
     if (!isPromised || !plan.members.some(({ id }) => id === nodeId))
       throw new QuorateError('cluster-exists', `${nodeId} has not promised ${by} to begin this cluster`);
     this.#working = true;
     try {
-      await this.#adopt(plan);
+      await adopt(plan);
     } finally {
       this.#working = false;
     }
@@ -150,8 +171,8 @@ export class Founding {
     this.#working = true;
     try {
       const own = this.#options.status();
-      if (own.state === 'blank' && own.clusterId === null) await this.#gather(own);
-      else if (own.state === 'member') await this.#complete(own);
+      if (own.state === 'member') await this.#complete();
+      else if (own.state === 'blank' && own.clusterId === null) await this.#gather(own);
     } catch (error) {
       const because = toQuorateError(error).message;
       if (because !== this.#lastReason) this.#options.log.info('the cluster has not begun yet', { because });
@@ -162,8 +183,10 @@ export class Founding {
   }
 
   async #gather(own: NodeStatus): Promise<void> {
-    const { expected, clock, collect, nodeId, log, seat } = this.#options;
-    if (expected === undefined || this.#hasPromised(clock.monotonicMs())) return;
+    const { expected, clock, collect, nodeId, log, seat, earlier, adopt } = this.#options;
+    if (expected === undefined) return;
+    earlier.report();
+    if (earlier.sign !== undefined || !earlier.hasSearched || this.#hasPromised(clock.monotonicMs())) return;
     if (!isFirst(foundersAmong([own, ...this.#fresh()], expected), nodeId)) return;
     // Ask now, because earlier statuses may be old, and an existing cluster may not have been heard yet.
     const heard = new Map([...this.#fresh(), ...(await collect())].map((status) => [status.node, status]));
@@ -181,7 +204,8 @@ export class Founding {
     try {
       await seat.hold();
       await Promise.all(others.map(({ node }) => this.#ask(node, plan.clusterId)));
-      await this.#adopt(plan);
+      if (earlier.sign !== undefined) throw new QuorateError('cluster-exists', earlier.sign);
+      await adopt(plan);
     } catch (error) {
       seat.release();
       throw error;
@@ -191,32 +215,16 @@ export class Founding {
     this.#options.campaign();
   }
 
-  /**
-   * Tells the plan to founders that missed the beginning. A founder that may already have begun and lost its directory is
-   * left out, because it would have forgotten its votes.
-   */
-  async #complete(own: NodeStatus): Promise<void> {
-    // The other founders were told just now, and their known statuses are older than that.
-    if (this.#plan !== undefined && this.#options.clock.monotonicMs() - this.#adoptedAtMs < freshMs) return;
-    const plan = this.#plan ?? this.#options.unusedPlan();
-    if (plan === undefined || plan.members.length === 1) return this.stop();
-    const voters = plan.members.map(({ id }) => id);
-    const others = this.#fresh().filter(({ node }) => voters.includes(node));
-    for (const { node, clusterId } of others) if (clusterId === own.clusterId) this.#wereMembers.add(node);
-    const missing = others.filter((status) => waits(status) && !this.#wereMembers.has(status.node));
-    const nobodyHasMore = [own, ...others].filter(isAsFounded).length + missing.length === voters.length;
-    if (this.#plan === undefined && !nobodyHasMore) return;
-    for (const { node } of missing) {
-      await this.#ask(node, plan.clusterId);
-      await this.#tell(node, plan);
-    }
-    if (this.#wereMembers.size === voters.length - 1) this.stop();
-  }
-
-  async #adopt(plan: ClusterPlan): Promise<void> {
-    await this.#options.adopt(plan);
-    this.#plan = plan;
-    this.#adoptedAtMs = this.#options.clock.monotonicMs();
+  /** Tells the plan to founders that missed the beginning, until there is a leader, which calls them back instead. */
+  async #complete(): Promise<void> {
+    const { earlier, unusedPlan } = this.#options;
+    earlier.stop();
+    const plan = unusedPlan();
+    if (plan === undefined) return this.stop();
+    const missing = this.#fresh().filter(
+      (status) => waits(status) && plan.members.some(({ id }) => id === status.node),
+    );
+    await Promise.all(missing.map(({ node }) => this.#tell(node, plan)));
   }
 
   async #tell(node: string, plan: ClusterPlan): Promise<void> {
@@ -247,11 +255,11 @@ export class Founding {
 }
 
 /**
- * The controllers that are to begin a cluster together, in the order of their ids; none if a cluster exists or founders are
- * missing.
+ * The controllers that are to begin a cluster together, in the order of their ids; none if founders are missing, or if
+ * any controller knows of a cluster.
  */
 export function foundersAmong(heard: readonly NodeStatus[], expected: number): readonly NodeStatus[] {
-  if (heard.some(({ clusterId }) => clusterId !== null)) return [];
+  if (heard.some((status) => status.clusterId !== null || knowsEarlierCluster(status))) return [];
   const waiting = heard.filter((status) => waits(status) && status.bootstrapExpect === expected);
   if (waiting.length < expected) return [];
   return waiting.toSorted((a, b) => (a.node < b.node ? -1 : 1)).slice(0, expected);
@@ -263,11 +271,6 @@ function isFirst([first]: readonly NodeStatus[], nodeId: string): boolean {
 
 function waits(status: NodeStatus | undefined): boolean {
   return status?.state === 'blank' && status.clusterId === null && status.bootstrapExpect !== null;
-}
-
-/** Whether the log holds nothing after the plan, not even a leader's first entry. */
-function isAsFounded({ state, raft, position }: NodeStatus): boolean {
-  return state === 'member' && raft?.leader === null && raft.lastIndex === 1 && position?.index === 1;
 }
 
 function recordOf({ node, name, version, protocol, addresses }: NodeStatus, addedAt: number): MemberRecord {

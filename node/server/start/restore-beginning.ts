@@ -60,6 +60,7 @@ export function stateFromFile(
     hardState: { term: 1, vote: '', commit: index },
     members: [member],
     restoreFrom: file,
+    predecessors: [file.manifest.meta.clusterId],
     operation: recordOf(file, clusterName, member.id, by),
   };
 }

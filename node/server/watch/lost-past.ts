@@ -9,7 +9,7 @@ import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
 import { writeWhenRoom } from '../../cluster/disk/full-disk.js';
 import type { Member } from '../../cluster/member.js';
-import type { RaftStore, Storage } from '../../storage/index.js';
+import type { NoteStore, RaftStore, Storage } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
@@ -18,7 +18,7 @@ export interface LostPastOptions {
   readonly nodeId: string;
   readonly dataDirectory: string;
   readonly storage: {
-    readonly raft: Pick<RaftStore, 'lastIndex' | 'markRemoved' | 'markDamaged'>;
+    readonly raft: Pick<RaftStore, 'lastIndex' | 'markRemoved' | 'markDamaged'> & NoteStore;
     readonly model: Pick<Storage['model'], 'meta'>;
   };
   readonly clock: Clock;
@@ -28,6 +28,7 @@ export interface LostPastOptions {
 }
 
 const watchDebtEveryMs = 500;
+const lateAlarm = 'voted-after-loss';
 type Owed = 'past-lost' | 'log-damaged';
 
 function describeDebt(nodeId: string, code: Owed, missing: readonly string[]): { message: string; remedy: string } {
@@ -57,6 +58,8 @@ export class LostPast {
   readonly #options: LostPastOptions;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
+  /** The late doubts of the present member that were reported. */
+  #lateDoubts = 0;
 
   constructor(options: LostPastOptions) {
     this.#options = options;
@@ -66,8 +69,42 @@ export class LostPast {
   watchDebt({ core }: Member): void {
     const { clock } = this.#options;
     this.stop();
-    this.#lookAtDebt(core);
-    this.#stopWatching = clock.every(watchDebtEveryMs, () => this.#lookAtDebt(core));
+    this.#lateDoubts = 0;
+    const look = (): void => {
+      this.#lookAtLateDoubts(core);
+      this.#lookAtDebt(core);
+    };
+    look();
+    this.#stopWatching = clock.every(watchDebtEveryMs, look);
+  }
+
+  /** Equal models do not end this alarm: a leader may have replaced the lost entries on every member. */
+  #lookAtLateDoubts({ lateDoubts }: Member['core']): void {
+    const { nodeId, storage, alarms, log } = this.#options;
+    const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
+    if (lateDoubts > this.#lateDoubts) {
+      this.#lateDoubts = lateDoubts;
+      storage.raft.note({ promisedAfterLoss: true });
+      log.error(lateAlarm, message);
+    }
+    if (storage.raft.notes().promisedAfterLoss !== true) return;
+    alarms.raise(lateAlarm, {
+      code: lateAlarm,
+      severity: 'error',
+      message,
+      remedy:
+        'Compare the members with `quorate verify`, and check that your latest writes are there. Restore a backup if they are not. Then end this alarm: `quorate verify --acknowledge`.',
+    });
+  }
+
+  /** An operator has dealt with the late doubt. Returns whether there was one. */
+  acknowledge(by: string): boolean {
+    const { storage, alarms, log } = this.#options;
+    if (storage.raft.notes().promisedAfterLoss !== true) return false;
+    storage.raft.note({ promisedAfterLoss: undefined });
+    alarms.clear(lateAlarm);
+    log.info('an operator acknowledged the possible loss of writes', { by });
+    return true;
   }
 
   #lookAtDebt(core: Member['core']): void {

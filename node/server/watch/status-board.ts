@@ -82,7 +82,8 @@ export class StatusBoard {
   /** Our own statuses are noted before they are published. */
   #isOwn(status: NodeStatus): boolean {
     const own = this.#heard.get(this.#options.nodeId)?.status;
-    return own === undefined || isSameLife(own, status);
+    // This process may have raised its incarnation since it published the status.
+    return own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation);
   }
 
   note(status: NodeStatus): void {

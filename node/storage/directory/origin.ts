@@ -1,6 +1,6 @@
 /**
- * Identifies a database file by the file system's own data. A copy, or a file restored from a backup, has another inode and
- * another time of creation. A file moved within a file system, or a volume attached elsewhere, keeps both.
+ * Identifies a database file by the file system's own data. A copy, or a file restored from a backup, has another time of
+ * creation. A file moved within a file system, or a volume attached elsewhere, keeps it.
  */
 import { statSync, utimesSync } from 'node:fs';
 
@@ -19,7 +19,10 @@ export function originOf(path: string): Origin | null {
   return birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : { inode: String(ino), bornAt: String(birthtimeNs) };
 }
 
-/** Both values must differ, because some file systems renumber their files at each mount. */
+/**
+ * The inode proves nothing: some file systems renumber their files at each mount, and others give a deleted file's number to
+ * its copy. It is stored for earlier versions.
+ */
 export function isCopyOf(found: Origin | null, noted: Origin | undefined): boolean {
-  return found !== null && noted !== undefined && found.inode !== noted.inode && found.bornAt !== noted.bornAt;
+  return found !== null && noted !== undefined && found.bornAt !== noted.bornAt;
 }

@@ -38,6 +38,7 @@ import {
   restoreFolderName,
   transferFolderName,
 } from './names.js';
+import { writeMarkNames } from './write-mark.js';
 
 export const resetNoteName = 'reset.json';
 
@@ -142,7 +143,7 @@ export function finishReset(lock: DirectoryLock, onStep?: (step: ResetStep) => v
     clear(join(directory, name), backup === null ? null : join(backup, name));
     onStep?.('moved');
   }
-  for (const name of droppedNames) clear(join(directory, name), null);
+  for (const name of [...droppedNames, ...writeMarkNames(directory)]) clear(join(directory, name), null);
   if (backup !== null) syncFolder(backup);
   syncFolder(directory);
   onStep?.('synced');

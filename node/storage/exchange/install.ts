@@ -69,8 +69,9 @@ export function initialMeta(state: InitialState): ModelMeta {
 }
 
 /** The first records of a new history, beside its entities. */
-export function initialRecords({ members = [], operation }: InitialState) {
+export function initialRecords({ members = [], predecessors = [], operation }: InitialState) {
   return [
+    ...predecessors.map((clusterId) => ({ bucket: 'predecessor', key: clusterId, value: {} }) as const),
     ...members.map((member) => ({ bucket: 'member', key: member.id, value: member }) as const),
     ...(operation === undefined
       ? []

@@ -5,6 +5,7 @@
  */
 
 import { closeSync, fdatasync, openSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
@@ -12,6 +13,7 @@ import type { Entry, HardState, Index, KnownPast, LogDebt, Term } from '../../ra
 import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';
 import { sizeOf } from '../directory/files.js';
 import { isCopyOf, originOf } from '../directory/origin.js';
+import { type StoredMark, WriteMark } from '../directory/write-mark.js';
 import { raftSchema } from '../schema.js';
 import type { BackgroundSync, CompactionPoint, Identity, PersistBatch, RaftStore, RemovedMark } from '../types.js';
 import { damagedEntry, type EntryRow, fromRow, toRow } from './entry-codec.js';
@@ -25,7 +27,7 @@ import {
   pastsAtStart,
   refuseOther,
 } from './log-rules.js';
-import { StateRows, type StateValue } from './state-rows.js';
+import { type Notes, StateRows, type StateValue } from './state-rows.js';
 
 export interface RaftStoreOptions {
   /** Give the write-ahead log its full size at once: see `layOutLog` in database.ts. */
@@ -35,6 +37,8 @@ export interface RaftStoreOptions {
 }
 
 const damagedListMax = 100;
+/** While the log is written, the write mark advances this often. A copy made within this time of the last write is missed. */
+const markEveryMs = 250;
 
 export type PendingInstall = StateValue<'install'>;
 
@@ -64,8 +68,8 @@ export class SqliteRaftStore implements RaftStore {
   #commitUnwritten = false;
   #point: CompactionPoint;
   #lastIndex: Index;
-  readonly #incarnation: number;
-  readonly #incarnationBefore: number;
+  #incarnation: number;
+  #incarnationBefore: number;
   #pasts: readonly KnownPast[];
   #pastsUnwritten = false;
   #identity: Identity | null;
@@ -81,6 +85,10 @@ export class SqliteRaftStore implements RaftStore {
       return this.#syncLog();
     },
   };
+  #notes: Notes;
+  readonly #now: () => number;
+  /** Undefined until `noteOrigin`. */
+  #mark: { readonly file: WriteMark; readonly stored: StoredMark; readonly at: number } | undefined;
 
   constructor(path: string, options: RaftStoreOptions = {}) {
     this.#path = path;
@@ -93,9 +101,11 @@ export class SqliteRaftStore implements RaftStore {
     this.#identity = this.#state.get('identity') ?? null;
     this.#standalone = this.#state.get('standalone') ?? false;
     this.#removed = this.#state.get('removed') ?? null;
+    this.#notes = this.#state.get('notes') ?? {};
+    this.#now = options.now ?? (() => 0);
     this.#lastIndex = this.#readLastIndex();
     this.#incarnationBefore = this.#state.get('incarnation') ?? 0;
-    this.#incarnation = incarnationAfter(this.#incarnationBefore, options.now?.() ?? 0);
+    this.#incarnation = incarnationAfter(this.#incarnationBefore, this.#now());
     this.#pasts = pastsAtStart({
       pasts: this.#state.get('pasts') ?? [],
       pastsKeptBy: this.#state.get('pastsKeptBy'),
@@ -169,6 +179,12 @@ export class SqliteRaftStore implements RaftStore {
     });
   }
 
+  renewIncarnation(): void {
+    this.#incarnationBefore = this.#incarnation;
+    this.#incarnation = incarnationAfter(this.#state.get('incarnation') ?? 0, this.#now());
+    this.beginAfter(this.#incarnation);
+  }
+
   pasts(): readonly KnownPast[] {
     return this.#pasts;
   }
@@ -210,15 +226,35 @@ export class SqliteRaftStore implements RaftStore {
 
   /** Whether the directory was copied or restored from a backup since it was last opened. */
   isCopy(): boolean {
-    return isCopyOf(originOf(this.#path), this.#state.get('origin'));
+    const isOverwritten = new WriteMark(dirname(this.#path)).showsCopy(this.#state.get('writeMark'));
+    return isOverwritten || isCopyOf(originOf(this.#path), this.#state.get('origin'));
   }
 
   /** Stores the identity of this file, for the next check. */
   noteOrigin(): void {
     const origin = originOf(this.#path);
-    const noted = this.#state.get('origin');
-    if (origin !== null && (origin.inode !== noted?.inode || origin.bornAt !== noted.bornAt))
-      this.#write(() => this.#state.put('origin', origin));
+    const file = new WriteMark(dirname(this.#path));
+    const stored = file.open(this.#state.get('writeMark'), origin !== null);
+    this.#write(() => {
+      if (origin !== null) this.#state.put('origin', origin);
+      this.#state.put('writeMark', stored);
+    });
+    file.follow(stored);
+    this.#mark = { file, stored, at: Number.NEGATIVE_INFINITY };
+  }
+
+  notes(): Notes {
+    return this.#notes;
+  }
+
+  note(changes: Notes): void {
+    this.#notes = { ...this.#notes, ...changes };
+    try {
+      this.#write(() => this.#state.put('notes', this.#notes));
+    } catch (error) {
+      // A full disk has its own alarm, and the notes hold as long as this process runs.
+      if (!(error instanceof QuorateError && error.code === 'storage-full')) throw error;
+    }
   }
 
   /** Whether a commit is synced, as SQLite itself says. */
@@ -233,7 +269,7 @@ export class SqliteRaftStore implements RaftStore {
   // ------------------------------------------------------------------------------------------------------------- writing
 
   persist(batch: PersistBatch): void {
-    this.#persist(batch);
+    if (this.#persist(batch)) this.#mark?.file.follow(this.#mark.stored);
   }
 
   /** Returns whether anything was written. */
@@ -251,7 +287,7 @@ export class SqliteRaftStore implements RaftStore {
       this.#commitUnwritten = commitUnwritten;
       return false;
     }
-    this.#write(() => {
+    this.#writeMarked(() => {
       this.#writeEntries(entries);
       if (promised || commitUnwritten) this.#state.put('hardState', next);
       this.#writePast(batch.debt);
@@ -434,12 +470,14 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   async #syncLog(): Promise<void> {
+    const mark = this.#mark;
     try {
       await promisify(fdatasync)(this.#logFile);
     } catch (cause) {
       // Never `storage-full`, which is tried again: after a failed sync, the kernel may have discarded the pages.
       throw new QuorateError('disk-failed', `${this.#path} could not be synced: ${String(cause)}.`, { cause });
     }
+    if (this.#database.open) mark?.file.follow(mark.stored);
   }
 
   #write(work: () => void): void {
@@ -448,6 +486,18 @@ export class SqliteRaftStore implements RaftStore {
     } catch (error) {
       throw toStorageError(error, this.#path);
     }
+  }
+
+  /** Writes, and advances the write mark in the same transaction if that is due. Its file follows after the sync. */
+  #writeMarked(work: () => void): void {
+    const [mark, at] = [this.#mark, this.#now()];
+    if (mark === undefined || Math.abs(at - mark.at) < markEveryMs) return this.#write(work);
+    const stored = { ...mark.stored, count: mark.stored.count + 1 };
+    this.#write(() => {
+      work();
+      this.#state.put('writeMark', stored);
+    });
+    this.#mark = { file: mark.file, stored, at };
   }
 
   #readLastIndex(): Index {

@@ -7,6 +7,21 @@ import type { Connection } from '../database.js';
 
 const indexSchema = z.int().min(0);
 
+/** Facts that a controller must remember across restarts, besides its promises as a member. */
+const notesSchema = z.object({
+  /** A blank controller promised to found the cluster with this id. */
+  promisedPlan: z.string().optional(),
+  /** A blank controller has seen this sign of an earlier cluster of its name. */
+  earlierCluster: z.string().optional(),
+  /** The id of the timeline in which the directory was last found to be a copy. */
+  copiedIn: z.string().optional(),
+  /** The member voted or acknowledged before it learned that it had lost part of its past. */
+  promisedAfterLoss: z.literal(true).optional(),
+  /** The alarm of the last comparison, if the members' models differed. */
+  modelsDiffer: z.object({ message: z.string(), remedy: z.string() }).optional(),
+});
+export type Notes = z.infer<typeof notesSchema>;
+
 export const stateSchemas = {
   hardState: z.object({ term: indexSchema, vote: z.string(), commit: indexSchema }),
   compactionPoint: z.object({ index: indexSchema, term: indexSchema, timeline: timelineSchema.nullable() }),
@@ -30,6 +45,9 @@ export const stateSchemas = {
   pastsKeptBy: z.int().min(0),
   /** Identity of this file: see `origin.ts`. */
   origin: z.object({ inode: z.string(), bornAt: z.string() }),
+  /** See `write-mark.ts`. */
+  writeMark: z.object({ count: indexSchema, bornAt: z.string().optional() }),
+  notes: notesSchema,
   /** The reason why the directory was taken out of service; it may not be served again. */
   damaged: z.object({ sentence: z.string() }),
   /** Set on a standalone controller, which has no log. Absent in a cluster. */

@@ -59,7 +59,7 @@ export const diskSpace: Check = {
  */
 export const clockRight: Check = {
   name: 'clock',
-  remedy: 'Synchronise the clock with NTP.',
+  remedy: 'Synchronise the clock with NTP. If it is right and was wrong earlier, make any change to the model.',
   answer: withMode(({ newestChangeAt }, { now, heard, leader }) => {
     if (newestChangeAt !== null && newestChangeAt - now > clockBehindMaxMs)
       return fail(`the clock is ${milliseconds(newestChangeAt - now)} behind the newest change of the model`);

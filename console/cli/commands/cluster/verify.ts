@@ -1,11 +1,14 @@
 /** `quorate verify`: checks whether all members hold the same model. */
+
+import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { compareModels, minorityOf } from '../../../../messaging/model-comparison.js';
+import type { MemberRow } from '../../../../messaging/health/members.js';
+import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting } from '../../config/common.js';
-import { durationMs } from '../../config/setting.js';
-import { defineCommand } from '../command.js';
+import { durationMs, onOff } from '../../config/setting.js';
+import { type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { readCluster } from './cluster-view.js';
 
@@ -14,7 +17,14 @@ export const verifyCommand = defineCommand({
   summary: 'Compare the models of all members',
   description:
     'Each member hashes its whole model at the same position, while writes go on; members that do not reach it in time are named. The leader does the same on a schedule, and at once if this command finds a difference, and raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
+  changes: (_words, flags) => flags['acknowledge'] !== undefined,
   settings: {
+    acknowledge: setting({
+      flag: 'acknowledge',
+      group: 'Options',
+      describe: 'If all members hold the same model, end the alarm voted-after-loss',
+      schema: onOff,
+    }),
     ...clientSettings,
     timeoutMs: setting({
       ...clientSettings.timeoutMs,
@@ -53,6 +63,7 @@ export const verifyCommand = defineCommand({
         await client
           .request('model.compare', {})
           .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
+      if (given.acknowledge && agree) await acknowledge(context, client, members, compared);
       if (out.json) {
         out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
         return agree ? 0 : 1;
@@ -84,6 +95,25 @@ export const verifyCommand = defineCommand({
     });
   },
 });
+
+async function acknowledge(
+  { out }: CommandContext,
+  client: ApiClient,
+  members: readonly MemberRow[],
+  { missing }: ModelComparison,
+): Promise<void> {
+  if (missing.length > 0)
+    throw new QuorateError('operation-failed', `${listed(missing.map(({ node }) => node))} could not be compared`, {
+      remedy: 'Start or remove these members, then try again. Any of them may hold the lost writes.',
+    });
+  const alarmed = members.filter(({ record }) => record?.status.alarms.some(({ code }) => code === 'voted-after-loss'));
+  for (const { id } of alarmed) await client.request('loss.acknowledge', {}, { node: id });
+  out.note(
+    alarmed.length === 0
+      ? 'No member has the alarm voted-after-loss.'
+      : `The alarm voted-after-loss has ended on ${listed(alarmed.map(({ id }) => id))}.`,
+  );
+}
 
 function differenceSentence(agreeing: readonly string[], differing: readonly string[]): string {
   if (agreeing.length === 0) return `${listed(differing)} hold different models, and no majority says which is right`;

@@ -57,7 +57,7 @@ export function mayBeLost(view: RecoveryView, chosen: Survivor, now = Date.now()
       );
     if (damaged.length > 0)
       sentences.push(
-        `The log of ${listed(damaged)} is incomplete: damaged entries were dropped, and some may have been acknowledged writes.`,
+        `The log of ${listed(damaged)} may lack acknowledged writes: damaged entries were dropped, or the directory is an older copy.`,
       );
   }
   const beyond = chosen.lastIndex - chosen.commit;
@@ -126,7 +126,7 @@ export function afterwards(out: Output, node: string, { removed, uncommittedKept
     `the previous state is in ${backup} on ${node}`,
     removed.length === 0
       ? ''
-      : `${listed(removed)} cannot come back under these ids: reset each directory (quorate reset), start it under a new id, and join it (quorate members join)`,
+      : `${listed(removed)} cannot come back with their data: reset each directory (quorate reset), start it, and join it (quorate members join)`,
   ];
   return lines
     .filter((line) => line !== '')

@@ -1,0 +1,87 @@
+/** `quorate bootstrap`: lets waiting controllers begin an empty cluster under a name that was used before. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { listed } from '../../../../messaging/text/words.js';
+import { clientSettings, setting } from '../../config/common.js';
+import { onOff } from '../../config/setting.js';
+import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { always, defineCommand, inTarget } from '../command.js';
+import { understoodSettings } from '../operations/confirm-flags.js';
+import { operationSettings } from '../operations/operation-flow.js';
+import { withSession } from '../session.js';
+
+/** Controllers answer within a round trip; those that need longer count as absent. */
+const collectMs = 500;
+
+export const bootstrapCommand = defineCommand({
+  path: ['bootstrap'],
+  summary: 'Begin an empty cluster under a name that was used before',
+  description:
+    'Controllers that were started with --bootstrap-expect do not form a cluster after a sign of an earlier one of this name: a member was heard, a router holds its model, or its backups are in the backup directory. Its volumes may only be missing. This command tells them to begin an empty cluster nevertheless. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.',
+  changes: always,
+  settings: {
+    dryRun: setting({
+      flag: 'dry-run',
+      group: 'Options',
+      describe: 'Only show the signs of the earlier cluster',
+      schema: onOff,
+    }),
+    yes: operationSettings.yes,
+    ...understoodSettings,
+    ...clientSettings,
+  },
+  examples: [
+    { comment: 'Why do the controllers wait?', line: 'quorate bootstrap --dry-run' },
+    { comment: 'Begin the cluster, after a typed confirmation', line: 'quorate bootstrap' },
+  ],
+  async run(context, given) {
+    const { out, signal } = context;
+    return withSession(context, given, async ({ client }) => {
+      const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
+      const controllers = waiting.map(({ node }) => node);
+      const signs = waiting.flatMap(({ alarms }) =>
+        alarms.flatMap(({ code, message }) => (code === 'earlier-cluster' ? [message] : [])),
+      );
+      const preview = [
+        ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
+        `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
+      ].join('\n');
+      if (given.dryRun) {
+        if (out.json) return out.printJson({ controllers, signs, clusterId: null });
+        return out.print(`${preview}\nNothing was changed (--dry-run).`);
+      }
+      const word = given.cluster;
+      refuseUnnamed(given, 'begin an empty cluster', word);
+      out.note(`${preview}\n`);
+      const purpose = `begin an empty cluster${inTarget(context)}`;
+      await confirm(out, { word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+      await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
+      const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
+      if (out.json) return out.printJson({ controllers, signs, clusterId });
+      out.print(`${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`);
+    });
+  },
+});
+
+/** @throws QuorateError unless enough controllers wait to form a cluster, and no member is heard. */
+function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
+  const member = heard.find(({ clusterId }) => clusterId !== null);
+  if (member !== undefined)
+    throw new QuorateError('cluster-exists', `${member.node} belongs to the cluster ${member.clusterId} of this name`, {
+      remedy: `Use that cluster: \`quorate status\`. To give it up, stop ${member.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+    });
+  const waiting = heard.filter(({ state, bootstrapExpect }) => state === 'blank' && bootstrapExpect !== null);
+  const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);
+  if ([...groups].some(([expected, { length }]) => length >= expected))
+    return waiting.toSorted((a, b) => (a.node < b.node ? -1 : 1));
+  throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are heard', {
+    remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists those that are heard.',
+  });
+}
+
+async function clusterIdOfLeader(client: ApiClient, signal: AbortSignal): Promise<string | null> {
+  // Only a leader that has committed an entry answers this.
+  const { leader } = await client.request('members.list', {}, { signal });
+  return (await client.request('status.get', {}, { node: leader, signal })).clusterId;
+}

@@ -1,0 +1,127 @@
+/**
+ * Watches a blank controller for signs that a cluster of its name has existed: a member is heard, a router holds its model,
+ * or its backups are in the backup directory. Silence does not show that such a cluster is gone, because its volumes may only
+ * be missing. So the first sign is stored, and this controller begins no cluster by itself until an operator overrules it.
+ */
+import * as z from 'zod';
+import { parseJson } from '../../../messaging/api-client.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { formatPosition, positionSchema } from '../../../messaging/position.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
+import type { Clock } from '../../cluster/clock.js';
+import type { CataloguedSnapshot, NoteStore } from '../../storage/index.js';
+import type { Alarms } from '../publish/alarms.js';
+
+export interface EarlierClusterOptions {
+  readonly cluster: string;
+  readonly nodeId: string;
+  readonly connection: Pick<NatsConnection, 'subscribe'>;
+  readonly subjects: Subjects;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly notes: NoteStore;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly onStatus: (listener: (status: NodeStatus) => void) => () => void;
+  readonly backups: () => Promise<readonly CataloguedSnapshot[]>;
+  readonly routerHeartbeatMs: number;
+}
+
+/** The fields that hellos and heartbeats share. */
+const heldSchema = z.object({ position: positionSchema.nullish(), endpoints: positionSchema.nullish() });
+/** Routers vary their interval by a tenth. */
+const heartbeatsToListen = 1.2;
+/** A member that is silent for this long is no longer expected to join this controller. */
+const silentAfterMs = 3_000;
+const alarm = 'earlier-cluster';
+
+export class EarlierCluster {
+  readonly #options: EarlierClusterOptions;
+  #stopListening: (() => void)[] = [];
+  #listeningSinceMs = Number.POSITIVE_INFINITY;
+  #memberHeardAtMs = Number.NEGATIVE_INFINITY;
+  #hasReadBackups = false;
+  #isOverruled = false;
+
+  constructor(options: EarlierClusterOptions) {
+    this.#options = options;
+  }
+
+  /** The first sign, as a sentence; undefined if there is none. */
+  get sign(): string | undefined {
+    return this.#options.notes.notes().earlierCluster;
+  }
+
+  /** Whether every connected router has had time to speak, and the backup directory was read. */
+  get hasSearched(): boolean {
+    const { clock, routerHeartbeatMs } = this.#options;
+    const hasListened = clock.monotonicMs() - this.#listeningSinceMs >= routerHeartbeatMs * heartbeatsToListen;
+    return this.#isOverruled || (hasListened && this.#hasReadBackups);
+  }
+
+  start(): void {
+    const { connection, subjects, clock, onStatus } = this.#options;
+    this.#listeningSinceMs = clock.monotonicMs();
+    const subscriptions = (['hello', 'heartbeat'] as const).map((verb) =>
+      connection.subscribe(subjects.routerRequests(verb), {
+        callback: (error, message) => {
+          if (error !== null || this.sign !== undefined) return;
+          const { position, endpoints } = heldSchema.safeParse(parseJson(message)).data ?? {};
+          const held = position ?? endpoints;
+          if (held != null)
+            this.#found(`router ${subjectToken(message.subject, 1)} follows it at ${formatPosition(held)}`);
+        },
+      }),
+    );
+    this.#stopListening = [
+      onStatus((status) => this.#heard(status)),
+      ...subscriptions.map((each) => () => each.unsubscribe()),
+    ];
+    void this.#readBackups();
+  }
+
+  /** Call this when the controller is no longer blank. */
+  stop(): void {
+    for (const stop of this.#stopListening.splice(0)) stop();
+    this.#options.alarms.clear(alarm);
+  }
+
+  /** An operator wants a new cluster. Routers and backups no longer count, but a member that is heard still does. */
+  overrule(): void {
+    this.#isOverruled = true;
+    this.#options.notes.note({ earlierCluster: undefined });
+    this.#options.alarms.clear(alarm);
+  }
+
+  /** Shows the sign while it keeps a cluster from beginning. */
+  report(): void {
+    const { alarms, clock, cluster, nodeId } = this.#options;
+    if (this.sign === undefined || clock.monotonicMs() - this.#memberHeardAtMs < silentAfterMs)
+      return alarms.clear(alarm);
+    alarms.raise(alarm, {
+      code: alarm,
+      severity: 'error',
+      message: `${nodeId} does not begin a new cluster, because one named ${cluster} has existed: ${this.sign}`,
+      remedy:
+        'Start the members of that cluster on their data directories; check that their volumes are mounted. If its data is lost, restore a backup: `quorate restore --from FILE`. To begin an empty cluster instead: `quorate bootstrap`.',
+    });
+  }
+
+  #heard({ node, clusterId }: NodeStatus): void {
+    if (clusterId === null || node === this.#options.nodeId) return;
+    this.#memberHeardAtMs = this.#options.clock.monotonicMs();
+    this.#isOverruled = false;
+    this.#found(`${node} belonged to it (cluster id ${clusterId})`);
+  }
+
+  async #readBackups(): Promise<void> {
+    const { backups, cluster } = this.#options;
+    // A directory that cannot be read has an alarm of its own.
+    const found = (await backups().catch(() => [])).find(({ manifest }) => manifest?.clusterName === cluster);
+    if (found !== undefined && this.#stopListening.length > 0) this.#found(`${found.path} is a backup of it`);
+    this.#hasReadBackups = true;
+  }
+
+  #found(sign: string): void {
+    if (this.sign === undefined && !this.#isOverruled) this.#options.notes.note({ earlierCluster: sign });
+  }
+}

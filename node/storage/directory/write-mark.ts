@@ -1,0 +1,73 @@
+/**
+ * Detects an older copy that was written over the files of a directory (`cp -a backup/. data/`), which keeps their inodes.
+ * Such a copy replaces contents, but does not take back the name of a file. So an empty file carries a counter in its name,
+ * and raft.db holds the same counter. The file is renamed only after raft.db has stored the next number: a name with a
+ * higher number than raft.db proves that raft.db went back.
+ */
+import { closeSync, openSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { syncFolder } from './files.js';
+
+/** The mark as raft.db stores it. */
+export interface StoredMark {
+  readonly count: number;
+  /** Time of the file's creation, which shows a tool that deleted the newer name. Absent if the file system has no such time. */
+  readonly bornAt?: string | undefined;
+}
+
+const prefix = 'write-mark.';
+
+export function writeMarkNames(directory: string): readonly string[] {
+  return readdirSync(directory).filter((name) => name.startsWith(prefix) && /^\d+$/.test(name.slice(prefix.length)));
+}
+
+export class WriteMark {
+  readonly #directory: string;
+  /** The number in the file's name; undefined if there is no file. */
+  #named: number | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+    const counts = writeMarkNames(directory).map((name) => Number(name.slice(prefix.length)));
+    this.#named = counts.length === 0 ? undefined : Math.max(...counts);
+  }
+
+  /** Whether raft.db, which holds `stored`, was replaced by a copy. */
+  showsCopy(stored: StoredMark | undefined): boolean {
+    if (this.#named === undefined) return stored !== undefined;
+    if (this.#named > (stored?.count ?? 0)) return true;
+    return stored?.bornAt !== undefined && stored.bornAt !== this.#bornAt(this.#named);
+  }
+
+  /** Leaves exactly one file, and returns the mark to store next. */
+  open(stored: StoredMark | undefined, hasBirthTimes: boolean): StoredMark {
+    if (this.#named === undefined) {
+      closeSync(openSync(this.#path(0), 'w', 0o600));
+      syncFolder(this.#directory);
+    }
+    const named = this.#named ?? 0;
+    this.#named = named;
+    for (const name of writeMarkNames(this.#directory))
+      if (name !== `${prefix}${named}`) rmSync(join(this.#directory, name));
+    return { count: Math.max(named, stored?.count ?? 0) + 1, bornAt: hasBirthTimes ? this.#bornAt(named) : undefined };
+  }
+
+  /** Call this when the mark is durable in raft.db. */
+  follow({ count }: StoredMark): void {
+    if (count <= (this.#named ?? 0)) return;
+    try {
+      renameSync(this.#path(this.#named ?? 0), this.#path(count));
+      this.#named = count;
+    } catch {
+      // A name that lags behind raft.db is never taken for a copy, and the next mark tries again.
+    }
+  }
+
+  #bornAt(count: number): string {
+    return String(statSync(this.#path(count), { bigint: true }).birthtimeNs);
+  }
+
+  #path(count: number): string {
+    return join(this.#directory, `${prefix}${count}`);
+  }
+}
