@@ -159,7 +159,7 @@ test('a member that dropped damaged entries may have acknowledged them: then nob
   t.regex(losses(...whole)[0] ?? '', /^No acknowledged write is lost/);
   const [first = '', second] = losses(...whole.slice(0, 2), holding('n3', { logDamaged: true }));
   t.regex(first, /only on n4 and n5 are lost/);
-  t.regex(second ?? '', /^The log of n3 is incomplete/);
+  t.regex(second ?? '', /^The log of n3 may lack acknowledged writes/);
   t.regex(
     losses(...whole, holding('n4'), holding('n5', { logDamaged: true }))[0] ?? '',
     /^No acknowledged write is lost/,

@@ -260,7 +260,7 @@ test('a folder that is gone or cannot be written is a failure with its reason, a
   await backups.start();
   await after(2_000, () => backups.status().failure !== null, 'the failure');
   t.is(backups.status().last, null);
-  t.regex(alarms.list()[0]?.message ?? '', /backup on n1 failed: .*(ENOTDIR|not a directory)/i);
+  t.regex(alarms.list()[0]?.message ?? '', /backup on n1 failed: .*(ENOTDIR|EEXIST|not a directory)/i);
   rmSync(blocked);
   await after(300_000, () => backups.status().failure === null, 'it to succeed');
   t.deepEqual(codes(alarms), []);

@@ -26,7 +26,7 @@ async function alarmsAfter(failure: ErrorCode): Promise<readonly string[]> {
     alarms,
     log: createLog({ clock, write: () => undefined }),
     replica: { status: () => null, propose: () => undefined },
-    storage: { model: { meta: () => meta, record: () => undefined, records: () => [] } },
+    storage: { raft: { notes: () => ({}) }, model: { meta: () => meta, record: () => undefined, records: () => [] } },
     board: { all: () => [{ status: blank, heardAtMs: 0 }], get: () => undefined, onStatus: never },
     events: { listen: never, publishedIndex: 0 },
     protocol: { min: 1, max: 1 },

@@ -6,7 +6,7 @@ import type { MemberRow } from '../../../../messaging/health/members.js';
 import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { listed } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, onOff } from '../../config/setting.js';
 import { type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -25,6 +25,7 @@ export const verifyCommand = defineCommand({
       describe: 'If all members hold the same model, end the alarm voted-after-loss',
       schema: onOff,
     }),
+    yes: yesSetting,
     ...clientSettings,
     timeoutMs: setting({
       ...clientSettings.timeoutMs,
