@@ -26,12 +26,15 @@ export function tickElection(s: MemberState): void {
 
 /**
  * Additional time for an election that is under way. Without it, a member would begin the next term before slow disks have
- * stored the votes of this one, and no election would ever end. The backoff covers delays that nobody has reported. Before an
- * election, a member with a negative priority lets the others begin.
+ * stored the votes of this one, and no election would ever end. The backoff covers delays that nobody has reported. A negative
+ * priority marks a slow disk: such a member lets the others begin an election, and as a leader it may pause for a checkpoint.
  */
 function extraElectionTicks(s: MemberState): number {
   const { awaitsElection, leaderlessTerms, syncTicks, limits } = s;
-  if (!awaitsElection) return (s.priorities.get(s.id) ?? 0) < 0 ? limits.electionTimeoutTicks : 0;
+  if (!awaitsElection) {
+    const isSlow = (id: NodeId | undefined): boolean => id !== undefined && (s.priorities.get(id) ?? 0) < 0;
+    return (isSlow(s.id) ? limits.electionTimeoutTicks : 0) + (isSlow(s.leader) ? s.checkpointTicks : 0);
+  }
   const doublings = leaderlessTerms - termsBeforeBackoff;
   const backoffTicks = doublings > 0 ? limits.electionTimeoutTicks * 2 ** doublings : 0;
   return Math.max(syncsPerElection * syncTicks, Math.min(backoffTicks, limits.electionBackoffTicksMax));

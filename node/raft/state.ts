@@ -230,6 +230,14 @@ export class MemberState {
     );
   }
 
+  /**
+   * Time for which a member with a slow disk may fall silent although it works: a checkpoint blocks it for three syncs. The
+   * bound keeps the detection of a dead member from taking much longer than the election that follows.
+   */
+  get checkpointTicks(): number {
+    return Math.min(3 * this.syncTicks, 10 * this.limits.electionTimeoutTicks);
+  }
+
   get otherVoters(): readonly NodeId[] {
     return votersOf(this.configuration).filter((id) => id !== this.id);
   }

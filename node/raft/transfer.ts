@@ -129,7 +129,8 @@ export function quorumActive(s: MemberState, lead: LeaderState): boolean {
   const { voters, votersOutgoing } = s.configuration;
   const active = (id: NodeId) => {
     const progress = lead.progress.get(id);
-    return id === s.id || (progress?.recentlyActive === true && progress.mending === undefined);
+    if (id === s.id || progress === undefined) return id === s.id;
+    return (progress.recentlyActive || progress.silentTicks < s.checkpointTicks) && progress.mending === undefined;
   };
   return jointVote(voters, votersOutgoing, active) === 'won';
 }

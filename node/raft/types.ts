@@ -556,7 +556,7 @@ export interface RaftCore {
   setPriorities(priorities: ReadonlyMap<NodeId, number>): void;
   /**
    * Reports how long a sync takes on the slowest member; 0 while all are fast. Elections and transfers of leadership wait for
-   * syncs, so they get this much more time. The timeout that detects a dead leader stays the same.
+   * syncs, so they get this much more time. A leader with a fast disk is missed as soon as ever.
    */
   setSyncTicks(ticks: number): void;
   /** Reports whether the disk has room; see {@link Writable}. */

@@ -25,6 +25,25 @@ test('with slow disks a follower misses its leader as soon as ever, but a candid
   t.is(timeoutsUntilPreVote(lone), 31);
 });
 
+test('a leader with a slow disk may pause for a checkpoint, up to ten election timeouts', (t) => {
+  const waits = [10, 1_000].map((syncTicks) => {
+    const lone = new Lone();
+    lone.raft.setSyncTicks(syncTicks);
+    lone.raft.setPriorities(new Map([['b', -1]]));
+    lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
+    return timeoutsUntilPreVote(lone);
+  });
+  t.deepEqual(waits, [4, 11]);
+});
+
+test('a leader waits as long for followers with slow disks before it steps down', (t) => {
+  const lone = new Lone().lead();
+  lone.raft.setSyncTicks(15);
+  let ticks = 0;
+  for (; lone.raft.role === 'leader'; ticks += 1) lone.raft.tick();
+  t.is(ticks, 50);
+});
+
 test('with slow disks a voter waits for the outcome of the election too', (t) => {
   const lone = new Lone();
   lone.raft.setSyncTicks(100);
