@@ -198,7 +198,7 @@ export const routerViewSchema = z.object({
   position: positionSchema.nullable(),
   /** Index of the router's list of controllers; 0 until the router has reported it. */
   endpointsIndex: z.int(),
-  /** Whether the router has the leader's newest change. */
+  /** Whether the router has the leader's newest change, or kept up with the changes at a heartbeat that is not overdue. */
   inSync: z.boolean(),
   /** Why the position does not count: the hash of the router's model is not compared yet, or differs from the cluster's. */
   contents: z.enum(['checking', 'differs']).optional(),
