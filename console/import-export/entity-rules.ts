@@ -1,5 +1,7 @@
 /** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
 import { QuorateError, validate } from '../../messaging/errors.js';
+import { kindNamed } from '../../messaging/kinds/index.js';
+import { checkName, checkTags } from '../../messaging/kinds/labels.js';
 import { type EntityPatch, entityDraftSchema, specFields } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { policySides } from '../../messaging/selection.js';
@@ -15,9 +17,7 @@ export interface EntityRules {
 }
 
 /** A leader of another version may have more kinds and fields. Those are left for it to check. */
-export async function entityRules(leader: Pick<NodeStatus, 'version'>): Promise<EntityRules> {
-  const { prepareCreate, prepareUpdate } = await import('../../node/model/prepare.js');
-  const stamp = { requestId: 'check', by: 'check', at: 0 };
+export function entityRules(leader: Pick<NodeStatus, 'version'>): EntityRules {
   const isOurVersion = leader.version === softwareVersion;
   const knownPart = (kind: string, spec: Spec): Spec | null => {
     if (isOurVersion) return spec;
@@ -28,11 +28,15 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>): Promise<
     checkNew({ kind, name, tags, spec }) {
       validate(entityDraftSchema, { kind, name, tags, spec }, 'invalid-entity', kind);
       const known = knownPart(kind, spec);
-      if (known !== null) prepareCreate({ kind, name, tags, spec: known }, stamp);
+      checkName(kind, name);
+      checkTags(kind, tags);
+      if (known !== null) kindNamed(kind).parseSpec(known);
     },
     checkPatch(kind, patch) {
       const known = knownPart(kind, patch.spec ?? {});
-      if (known !== null) prepareUpdate({ kind, id: 'check', patch: { ...patch, spec: known } }, stamp);
+      if (patch.name !== undefined) checkName(kind, patch.name);
+      checkTags(kind, patch.tags ?? {});
+      if (known !== null) kindNamed(kind).parsePatch(known);
     },
   };
 }

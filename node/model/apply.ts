@@ -4,7 +4,7 @@
  *
  * This file checks only rules that depend on the rest of the model: ids and names must be free, versions must match,
  * referenced entities must exist, deleted entities must not be referenced, and tags have a limit in total. The form of a
- * command was checked before it was proposed (`prepare.ts` and `kinds/kind.ts` say why that is enough).
+ * command was checked before it was proposed (`prepare.ts` and `messaging/kinds/kind.ts` say why that is enough).
  *
  * Each request id has one outcome. The journal remembers both changes and refusals, and a command with a known id gets the
  * remembered outcome and changes nothing. Refusals must be remembered too: otherwise a late copy of a refused request could

@@ -1,11 +1,11 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
 import { canonicalJson } from '../../messaging/entity-hash.js';
+import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
+import { tagsMax } from '../../messaging/kinds/labels.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
 import { merge, ownValue } from './history.js';
 import { invariant } from './invariant.js';
-import { findKind, type KindDefinition } from './kinds/index.js';
-import { tagsMax } from './prepare.js';
 import { byCodeUnit, type ChangeRow, type EntityReference, type EntityStore } from './store.js';
 
 const referrersNamedMax = 3;

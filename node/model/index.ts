@@ -8,6 +8,8 @@
  * - `applyBatch`: committed entries → outcomes, in one transaction with the position.
  * - `beginTimeline`: the one place where a history begins.
  */
+
+export * from '../../messaging/kinds/index.js';
 export * from './apply.js';
 export * from './commands.js';
 export { applyEntityCommand, changeTypeOf } from './entities.js';
@@ -17,7 +19,6 @@ export * from './hash.js';
 export * from './history.js';
 export * from './invariant.js';
 export * from './journal.js';
-export * from './kinds/index.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
 export * from './prepare.js';
 export { type ModelRecovery, recoverModel } from './recovery.js';

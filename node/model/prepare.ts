@@ -4,16 +4,13 @@
  * exist) are checked when the command is applied (`apply.ts`), because only then are all earlier changes known.
  */
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
+import { kindNamed } from '../../messaging/kinds/index.js';
+import { invalid } from '../../messaging/kinds/kind.js';
+import { checkName, checkTags } from '../../messaging/kinds/labels.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
-import { kindNamed } from './kinds/index.js';
-import { invalid, isCleanText } from './kinds/kind.js';
 
-/** Tags of one entity. Also checked where a patch is applied, because patches add up. */
-export const tagsMax = 64;
 /** Leaves room for later updates: routers refuse a version that is not a safe integer. */
 const importedVersionMax = 2 ** 52;
-const tagValueLengthMax = 1_024;
-const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 
 /**
  * Without an id the request's own becomes the entity's: then even a retry that comes after the journal has forgotten the
@@ -58,26 +55,4 @@ export function prepareImport(given: Entity, stamp: Stamp): ImportCommand {
   checkTags(given.kind, given.tags);
   if (given.version > importedVersionMax) throw invalid(given.kind, 'version', `is greater than ${importedVersionMax}`);
   return { type: 'import', ...stamp, entity: { ...given, spec: { ...kind.parseSpec(given.spec) } } };
-}
-
-function checkName(kind: string, name: string): void {
-  if (!isCleanText(name)) throw invalid(kind, 'name', 'contains a control character or a damaged character');
-  if (name.trim() !== name || name === '') throw invalid(kind, 'name', 'is empty, or begins or ends with a space');
-}
-
-function checkTags(kind: string, tags: Readonly<Record<string, string | null>>): void {
-  const entries = Object.entries(tags);
-  if (entries.length > tagsMax) throw invalid(kind, 'tags', `has more than ${tagsMax} tags`);
-  for (const [key, value] of entries) {
-    // Many decoders treat the key `__proto__` in a special way.
-    if (!tagKeyPattern.test(key) || key === '__proto__')
-      throw invalid(kind, `tags.${key}`, 'the key must be 1 to 128 of the characters A-Z a-z 0-9 _ . : / -');
-    if (value !== null && (value.length > tagValueLengthMax || !isCleanText(value))) {
-      throw invalid(
-        kind,
-        `tags.${key}`,
-        `is longer than ${tagValueLengthMax} characters, or contains a control character or a damaged character`,
-      );
-    }
-  }
 }

@@ -9,6 +9,7 @@
  * Ids, kinds and keys are ASCII, so that ordering by code unit (JavaScript) and by byte (SQLite `BINARY`) is the same order.
  */
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
+import type { EntityReference } from '../../messaging/kinds/kind.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
@@ -67,10 +68,7 @@ export interface LostHistoryRecord {
   readonly message: string;
 }
 
-export interface EntityReference {
-  readonly kind: string;
-  readonly id: string;
-}
+export type { EntityReference };
 
 /** A change of an entity, with the request that asked for it. */
 export interface ChangeRow {

@@ -47,7 +47,6 @@ export const directions: readonly Direction[] = [
         'console/cli/commands/controller/reset.ts',
         'console/cli/commands/controller/restore-from.ts',
         'console/cli/commands/cluster/snapshot.ts',
-        'console/import-export/entity-rules.ts',
       ],
       folders: ['node'],
     },

@@ -8,9 +8,9 @@ import { parseDocuments } from '../../console/presentation/entity-document.js';
 import { toJson, toYaml } from '../../console/presentation/serialize.js';
 import { parseYaml } from '../../console/typed-yaml.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { kinds } from '../../messaging/kinds/index.js';
 import { specFields } from '../../messaging/schemas/model.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
-import { kinds } from '../../node/model/kinds/index.js';
 
 test('an entity in YAML or JSON', (t) => {
   const [document] = parseDocuments(

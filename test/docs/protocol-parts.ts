@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { wireErrorSchema } from '../../messaging/errors.js';
 import { identifierPattern } from '../../messaging/identifiers.js';
+import { kinds } from '../../messaging/kinds/index.js';
 import { type Principal, permissionsOf, readOnlyVerbs } from '../../messaging/nats/permissions.js';
 import { positionSchema, timelineSchema } from '../../messaging/position.js';
 import { versionRangeSchema } from '../../messaging/protocol.js';
@@ -55,7 +56,6 @@ import {
   progressSchema,
 } from '../../messaging/schemas/status.js';
 import { subjectPatternsOf } from '../../messaging/subjects.js';
-import { kinds } from '../../node/model/kinds/index.js';
 
 import { type NamedSchema, SchemaTables } from './schema-tables.js';
 

@@ -77,7 +77,7 @@ export const importCommand = defineCommand({
     return withSession(context, given, async ({ client }) => {
       const { out, signal } = context;
       const held = await readHeld(out, client, signal);
-      validateSource(source, held.entities, await entityRules(held.status), where);
+      validateSource(source, held.entities, entityRules(held.status), where);
       const plan = planImport(source, held.entities);
       const refused = refusalsOf(plan, held.entities);
       const widensAccess = source.mayWidenAccess === true && plan.create.some(({ kind }) => kind === 'policy');

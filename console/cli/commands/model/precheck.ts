@@ -29,7 +29,7 @@ export interface PrecheckOptions {
 
 /** @throws QuorateError with which a controller would refuse one of the drafts. */
 export async function precheckCreates(drafts: readonly Draft[], options: PrecheckOptions): Promise<void> {
-  const rules = await entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
+  const rules = entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
   await checkEach(drafts, options, (draft) => rules.checkNew(draft));
   const model = new FutureModel(options.mayRepeat ? null : options.client);
   await model.prefetch(drafts, options.signal);
@@ -45,7 +45,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
 
 /** @throws QuorateError with which a controller would refuse one of the updates. */
 export async function precheckUpdates(updates: readonly Update[], options: PrecheckOptions): Promise<void> {
-  const rules = await entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
+  const rules = entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
   await checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
   if (options.mayRepeat) return;
   const model = new FutureModel(options.client);

@@ -1,5 +1,5 @@
 /** The kinds of entities. To add a kind, write a file beside this one and add its line here. */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../errors.js';
 import { identityKind } from './identity.js';
 import type { KindDefinition } from './kind.js';
 import { policyKind } from './policy.js';

@@ -1,9 +1,13 @@
 /** Defines kinds of entities, and the field types that they share. */
 import * as z from 'zod';
-import { compiled } from '../../../messaging/compiled-schema.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import { plainWords } from '../../../messaging/text/schema-problem.js';
-import type { EntityReference } from '../store.js';
+import { compiled } from '../compiled-schema.js';
+import { QuorateError } from '../errors.js';
+import { plainWords } from '../text/schema-problem.js';
+
+export interface EntityReference {
+  readonly kind: string;
+  readonly id: string;
+}
 
 export type Spec = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,6 @@
 import * as z from 'zod';
-import { type PolicySide, policySides } from '../../../messaging/selection.js';
-import type { EntityReference } from '../store.js';
-import { defineKind, roles } from './kind.js';
+import { type PolicySide, policySides } from '../selection.js';
+import { defineKind, type EntityReference, roles } from './kind.js';
 
 export const policyKind = defineKind({
   kind: 'policy',
