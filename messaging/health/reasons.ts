@@ -7,23 +7,11 @@ import { formatCount, formatDuration, inOrder, listed, plural } from '../text/wo
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
 import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
+import type { Reason } from './reason.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
-export interface Reason {
-  /** Stable name, e.g. `member-silent`. */
-  readonly code: string;
-  readonly level: Level;
-  readonly sentence: string;
-  /** Remedy; empty where nothing needs to be done. */
-  readonly remedy: string;
-  /** The controller concerned. */
-  readonly node: string | null;
-  /** The operation concerned. */
-  readonly operation?: string;
-  /** When the alarm was raised, in milliseconds since 1970 by the controller's clock, where one reports it. */
-  readonly since?: number | null;
-}
+export type { Reason };
 
 /** The flag behind each setting that a status can report as ignored. */
 const flagOf: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 import { featureGateNames, featureGates, understandsGate } from '../feature-gates.js';
 import { inOrder, plural } from '../text/words.js';
 import type { MemberRow } from './members.js';
-import type { Reason } from './reasons.js';
+import type { Reason } from './reason.js';
 
 export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
   const statuses = rows.flatMap((row) => (row.membership === 'none' || row.record === null ? [] : [row.record.status]));

@@ -11,37 +11,14 @@
  */
 import { isVoter, membersOf } from './configuration.js';
 import type { Progress } from './progress.js';
+import { isLater, promiseOf, unknownDebt } from './promises.js';
 import type { MemberState } from './state.js';
-import type { Heartbeat, Index, KnownPast, LogDebt, Message, NodeId, PreVote, Term } from './types.js';
+import type { Heartbeat, KnownPast, LogDebt, Message, NodeId, PreVote } from './types.js';
 
-/** The debt of a doubtful member. No log reaches it, so only `nameDebt` ends it. */
-export const unknownDebt: LogDebt = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
-
-export function isUnknown(debt: LogDebt | undefined): boolean {
-  return debt !== undefined && debt.term === unknownDebt.term;
-}
-
-type Promised = Pick<KnownPast, 'term' | 'index'>;
-
-export function isLater(one: Promised, other: Promised): boolean {
-  return one.term > other.term || (one.term === other.term && one.index > other.index);
-}
+export { isLater, unknownDebt } from './promises.js';
 
 export function lastPromising({ life, before, isSilent }: KnownPast): number {
   return isSilent ? before : life;
-}
-
-/** The term and index that a message promises to be durable at its sender; undefined if it promises nothing. */
-export function promiseOf(message: { readonly type: string; readonly term: Term }): Promised | undefined {
-  const { type, term, granted, rejected, index } = message as Partial<Message> & {
-    readonly type: string;
-    readonly term: Term;
-    readonly granted?: boolean;
-    readonly rejected?: boolean;
-    readonly index?: Index;
-  };
-  if (type === 'vote' || (type === 'voteReply' && granted === true)) return { term, index: 0 };
-  return type === 'appendReply' && rejected === false ? { term, index: index ?? 0 } : undefined;
 }
 
 /**

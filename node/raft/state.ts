@@ -6,8 +6,8 @@ import { isVoter, votersOf } from './configuration.js';
 import { Forwarded } from './forwarded.js';
 import { invariant } from './invariant.js';
 import { RaftLog } from './log.js';
-import { isLater, isUnknown, promiseOf } from './past.js';
 import { type ProgressMap, trackMembers } from './progress.js';
+import { isLater, isUnknown, promiseOf } from './promises.js';
 import { ReadRounds } from './read-index.js';
 import type {
   Configuration,

@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { relateTimelines } from '../../../messaging/position.js';
 import type { Held } from '../../../messaging/schemas/status.js';
-import type { ModelMeta } from '../../model/store.js';
-import type { HardState, Index, Term } from '../../raft/types.js';
+import type { Index } from '../../raft/types.js';
 import {
   applicationIdOf,
   type Connection,
@@ -26,56 +25,13 @@ import { damagedEntriesOf } from '../log/raft-store.js';
 import { type StateKey, StateRows, type StateValue } from '../log/state-rows.js';
 import { modelSchema, raftSchema } from '../schema.js';
 import { countByKindOf, metaOf } from '../snapshots/inspect.js';
-import type { CompactionPoint, Identity, RemovedMark } from '../types.js';
+import type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge } from './facts.js';
 import { sizeOf } from './files.js';
 import { isDirectoryLocked } from './lock.js';
 import { modelFileName, raftFileName } from './names.js';
 import { pendingReset } from './reset.js';
 
-export type SchemaAge = 'none' | 'current' | 'older' | 'newer';
-
-export interface RaftFacts {
-  readonly schema: SchemaAge;
-  readonly schemaVersion: number;
-  readonly identity: Identity | null;
-  readonly hardState: HardState;
-  readonly compactionPoint: CompactionPoint;
-  readonly lastIndex: Index;
-  /** Term of the entry at `lastIndex`. */
-  readonly lastTerm: Term;
-  readonly incarnation: number;
-  readonly removed: RemovedMark | null;
-  /** The controller serves alone. */
-  readonly standalone: boolean;
-  /** A snapshot whose install was committed and not finished. */
-  readonly pendingInstall: StateValue<'install'> | null;
-  /** Entries that the member dropped and has not received again; until then it does not vote. */
-  readonly debt: StateValue<'debt'> | null;
-  /**
-   * Damaged entries that are not known to be committed. A start drops them, and the leader sends them again. Found only in a
-   * thorough inspection.
-   */
-  readonly droppable: readonly Index[];
-  /** One sentence for each fault. */
-  readonly damage: readonly string[];
-}
-
-export interface ModelFacts {
-  readonly schema: SchemaAge;
-  readonly schemaVersion: number;
-  /** Null if no model has begun here. */
-  readonly meta: ModelMeta | null;
-  readonly damage: readonly string[];
-}
-
-export interface DirectoryFacts {
-  readonly directory: string;
-  readonly exists: boolean;
-  /** Whether another process uses the directory; then nothing else was read. */
-  readonly locked: boolean;
-  readonly raft: RaftFacts;
-  readonly model: ModelFacts;
-}
+export type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge };
 
 export interface InspectOptions {
   /** Also reads every entry and checks both databases page by page, for the doctor. A start only makes a quick check. */

@@ -27,8 +27,8 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import { stagingFolderName } from '../exchange/install.js';
+import type { DirectoryFacts } from './facts.js';
 import { syncFolder } from './files.js';
-import type { DirectoryFacts } from './inspect.js';
 import type { DirectoryLock } from './lock.js';
 import {
   backupsFolderName,

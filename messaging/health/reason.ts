@@ -1,0 +1,17 @@
+import type { Level } from './level.js';
+
+/** One thing that affects the health of a cluster. */
+export interface Reason {
+  /** Stable name, e.g. `member-silent`. */
+  readonly code: string;
+  readonly level: Level;
+  readonly sentence: string;
+  /** Remedy; empty where nothing needs to be done. */
+  readonly remedy: string;
+  /** The controller concerned. */
+  readonly node: string | null;
+  /** The operation concerned. */
+  readonly operation?: string;
+  /** When the alarm was raised, in milliseconds since 1970 by the controller's clock, where one reports it. */
+  readonly since?: number | null;
+}

@@ -1,0 +1,28 @@
+/** What a member has promised to hold on disk, and how two such promises compare. */
+import type { Index, KnownPast, LogDebt, Message, Term } from './types.js';
+
+/** The debt of a doubtful member. No log reaches it, so only `nameDebt` ends it. */
+export const unknownDebt: LogDebt = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
+
+export function isUnknown(debt: LogDebt | undefined): boolean {
+  return debt !== undefined && debt.term === unknownDebt.term;
+}
+
+export type Promised = Pick<KnownPast, 'term' | 'index'>;
+
+export function isLater(one: Promised, other: Promised): boolean {
+  return one.term > other.term || (one.term === other.term && one.index > other.index);
+}
+
+/** The term and index that a message promises to be durable at its sender; undefined if it promises nothing. */
+export function promiseOf(message: { readonly type: string; readonly term: Term }): Promised | undefined {
+  const { type, term, granted, rejected, index } = message as Partial<Message> & {
+    readonly type: string;
+    readonly term: Term;
+    readonly granted?: boolean;
+    readonly rejected?: boolean;
+    readonly index?: Index;
+  };
+  if (type === 'vote' || (type === 'voteReply' && granted === true)) return { term, index: 0 };
+  return type === 'appendReply' && rejected === false ? { term, index: index ?? 0 } : undefined;
+}

@@ -1,0 +1,49 @@
+import type { ModelMeta } from '../../model/store.js';
+import type { HardState, Index, Term } from '../../raft/types.js';
+import type { StateValue } from '../log/state-rows.js';
+import type { CompactionPoint, Identity, RemovedMark } from '../types.js';
+
+export type SchemaAge = 'none' | 'current' | 'older' | 'newer';
+
+export interface RaftFacts {
+  readonly schema: SchemaAge;
+  readonly schemaVersion: number;
+  readonly identity: Identity | null;
+  readonly hardState: HardState;
+  readonly compactionPoint: CompactionPoint;
+  readonly lastIndex: Index;
+  /** Term of the entry at `lastIndex`. */
+  readonly lastTerm: Term;
+  readonly incarnation: number;
+  readonly removed: RemovedMark | null;
+  /** The controller serves alone. */
+  readonly standalone: boolean;
+  /** A snapshot whose install was committed and not finished. */
+  readonly pendingInstall: StateValue<'install'> | null;
+  /** Entries that the member dropped and has not received again; until then it does not vote. */
+  readonly debt: StateValue<'debt'> | null;
+  /**
+   * Damaged entries that are not known to be committed. A start drops them, and the leader sends them again. Found only in a
+   * thorough inspection.
+   */
+  readonly droppable: readonly Index[];
+  /** One sentence for each fault. */
+  readonly damage: readonly string[];
+}
+
+export interface ModelFacts {
+  readonly schema: SchemaAge;
+  readonly schemaVersion: number;
+  /** Null if no model has begun here. */
+  readonly meta: ModelMeta | null;
+  readonly damage: readonly string[];
+}
+
+export interface DirectoryFacts {
+  readonly directory: string;
+  readonly exists: boolean;
+  /** Whether another process uses the directory; then nothing else was read. */
+  readonly locked: boolean;
+  readonly raft: RaftFacts;
+  readonly model: ModelFacts;
+}
