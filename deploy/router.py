@@ -160,6 +160,7 @@ class Router:
             reply = self.request("hello" + (f".{asked}" if asked else ""), {
                 "router": self.options.id, "version": "python", "protocol": VERSIONS, "indexTypes": INDEX_TYPES,
                 "position": self.held, "endpoints": (self.endpoints or {}).get("position"), "incarnation": self.incarnation,
+                "entities": len(self.model), **self.cluster_id(),
             }, 3)
             if reply and reply["ok"] and self.welcome(reply):
                 self.failures = 0
@@ -177,7 +178,7 @@ class Router:
                 self.tell()
                 self.pause(longest=30)
             else:
-                self.pause()
+                self.pause(longest=5)
             asked, others = None, None
 
     def welcome(self, reply):
@@ -197,13 +198,17 @@ class Router:
             self.fetch_changes()
         return True
 
+    def cluster_id(self):
+        """Tells another cluster of the same name that this router is not its own."""
+        return {"clusterId": self.endpoints["clusterId"]} if self.endpoints else {}
+
     def heartbeat(self, **more):
         self.beat_at = time.monotonic() + self.session["heartbeatMs"] / 1000 * random.uniform(0.9, 1.1)
         self.nats.publish(self.own + "heartbeat", {
             "v": 1, "router": self.options.id, "incarnation": self.incarnation, "position": self.held,
             "endpoints": (self.endpoints or {}).get("position"), "controller": self.session["controller"],
             "protocolVersion": self.session["protocolVersion"], "version": "python", "indexTypes": INDEX_TYPES,
-            "counters": {}, **more,
+            "counters": {}, "entities": len(self.model), **self.cluster_id(), **more,
         })
 
     def alert(self, code, severity, message, *details):
@@ -234,6 +239,8 @@ class Router:
         elif subject == f"{self.base}to-router.{self.options.id}":
             if message["what"] == "hello-again":
                 self.hello_at = min(self.hello_at, time.monotonic() + random.uniform(0, 0.5))
+            elif message["what"] == "reload" and self.session:
+                self.take_model()
             elif message["what"] == "report" and self.session:
                 self.wait(random.uniform(0, 0.1), "nothing")
                 self.heartbeat(report={"position": self.held, "entitiesSha256": self.hash()})
@@ -277,7 +284,7 @@ class Router:
     def fetch_changes(self):
         while True:
             want = {"what": "changes", "after": self.held}
-            reply = self.request("sync", {"v": 1, "router": self.options.id, "want": want}, 10)
+            reply = self.request("sync", {"v": 1, "router": self.options.id, **self.cluster_id(), "want": want}, 10)
             if reply is None or (reply["what"] == "refused" and reply["error"]["code"] != "snapshot-required"):
                 self.pause(least=((reply or {}).get("error", {}).get("details") or {}).get("retryAfterMs", 0) / 1000)
                 continue
@@ -300,7 +307,9 @@ class Router:
         while True:
             verb = "sync" if controller is None else f"sync.{controller}"
             want = {"what": "model", "cursor": cursor}
-            reply = self.request(verb, {"v": 1, "router": self.options.id, "want": want}, 10)
+            reply = self.request(verb, {"v": 1, "router": self.options.id, **self.cluster_id(), "want": want}, 10)
+            if reply is not None and reply.get("error", {}).get("code") == "timeline-conflict":
+                return  # Another cluster has answered.
             is_page = reply is not None and reply["what"] == "model"
             if is_page and position is None and self.held:
                 how = relation(self.held, reply["position"])
@@ -342,7 +351,8 @@ class Router:
         try:
             if new["v"] != 1:
                 return "unsupported-version"
-            is_successor = held and new["position"]["timeline"]["epoch"] > held["position"]["timeline"]["epoch"]
+            is_adopted = held and held["clusterId"] in new.get("succeeds", [held["clusterId"]])
+            is_successor = is_adopted and new["position"]["timeline"]["epoch"] > held["position"]["timeline"]["epoch"]
             if new["cluster"] != self.options.cluster or (held and new["clusterId"] != held["clusterId"] and not is_successor):
                 return "other-cluster"
             ids = ids_of(new)

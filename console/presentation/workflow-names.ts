@@ -9,6 +9,7 @@ import { ofName } from './of-name.js';
 const verbs: Readonly<Record<string, string>> = {
   transfer: 'transfer leadership',
   rollback: 'roll back',
+  adopt: 'adopt routers',
   recover: 'continue alone with',
   'new-cluster': 'create a new cluster with',
 };
@@ -33,7 +34,7 @@ const prepositions: Readonly<Record<string, string>> = {
 };
 
 /** Digests and sizes identify; they do not tell a person what is done. */
-const unnamed: ReadonlySet<string> = new Set(['workflow', 'sha256', 'sizeBytes']);
+const unnamed: ReadonlySet<string> = new Set(['workflow', 'sha256', 'sizeBytes', 'clusterIds', 'epoch']);
 
 /** `remove n3`: as the controllers say it, or made from the parameters where they are older and do not. */
 export function operationTitle(operation: { readonly parameters: ParametersView; readonly title?: string }): string {

@@ -8,6 +8,7 @@ import type { IndexType } from '../position.js';
 import { protocolVersion, supportedVersions, type VersionRange, versionRangeSchema } from '../protocol.js';
 import {
   type EndpointList,
+  type HelloRequest,
   helloReplySchema,
   routerAlertReplySchema,
   type SyncRequest,
@@ -19,6 +20,7 @@ import { type RouterClock, realClock } from './clock.js';
 import { Emitter } from './emitter.js';
 import { EndpointFileWriter, endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { serversOf } from './endpoints.js';
+import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';
 import { RouterLink } from './link.js';
 import type { RouterLogCodeName } from './log-codes.js';
@@ -206,7 +208,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   get endpoints(): EndpointList | null {
-    return this.#state.endpoints;
+    return frozen(this.#state.endpoints);
   }
 
   get phase(): RouterPhase {
@@ -317,9 +319,7 @@ class NatsRouterClient implements RouterClient {
       case 'ask':
         return void this.#ask(effect.request, effect.want, effect.controller);
       case 'hello':
-        return void this.#link
-          .request('hello', effect.hello, helloReplySchema, limits.helloTimeoutMs, effect.controller ?? undefined)
-          .then((reply) => this.#dispatch({ input: 'hello-answered', request: effect.request, reply }));
+        return void this.#greet(effect.request, effect.hello, effect.controller);
       case 'alert':
         return void this.#link
           .request('alert', effect.alert, routerAlertReplySchema, limits.alertTimeoutMs)
@@ -327,6 +327,7 @@ class NatsRouterClient implements RouterClient {
       case 'heartbeat':
         this.#link.publish('heartbeat', {
           ...effect.heartbeat,
+          entities: this.#model.size,
           counters: this.#counters,
           report: effect.reports ? this.#model.report() : undefined,
         });
@@ -337,7 +338,7 @@ class NatsRouterClient implements RouterClient {
       case 'save-endpoints':
         this.#file.write(effect.list);
         this.#log('info', 'list of controllers', { controllers: effect.list.controllers.map((each) => each.id) });
-        this.#emitter.emit('endpoints', effect.list);
+        this.#emitter.emit('endpoints', frozen(effect.list));
         return;
       case 'alarm':
         this.#log(effect.alarm.severity === 'warning' ? 'warn' : effect.alarm.severity, effect.alarm.message, {
@@ -356,8 +357,25 @@ class NatsRouterClient implements RouterClient {
     }
   }
 
+  async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
+    const body: HelloRequest = { ...hello, entities: this.#model.size };
+    const reply = await this.#link.request(
+      'hello',
+      body,
+      helloReplySchema,
+      limits.helloTimeoutMs,
+      controller ?? undefined,
+    );
+    this.#dispatch({ input: 'hello-answered', request, reply });
+  }
+
   async #ask(request: number, want: SyncRequest['want'], controller: string | null): Promise<void> {
-    const body: SyncRequest = { v: protocolVersion, router: this.id, want };
+    const body: SyncRequest = {
+      v: protocolVersion,
+      router: this.id,
+      clusterId: this.#state.endpoints?.clusterId,
+      want,
+    };
     const reply = await this.#link.request(
       'sync',
       body,

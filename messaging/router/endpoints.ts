@@ -79,9 +79,9 @@ function brokenEntry(
 }
 
 function compare(held: EndpointList, list: EndpointList, at: string): EndpointDecision {
-  // A cluster may be created anew under the same name: its timeline then has a higher epoch. A list from any other cluster is
-  // refused.
-  const isSuccessor = list.position.timeline.epoch > held.position.timeline.epoch;
+  // Another cluster of the same name takes over only on an operator's word, and on a timeline with a higher epoch.
+  const isAdopted = list.succeeds?.includes(held.clusterId) ?? true;
+  const isSuccessor = isAdopted && list.position.timeline.epoch > held.position.timeline.epoch;
   if (held.clusterId !== list.clusterId && !isSuccessor) {
     return refuse('other-cluster', `its cluster id is ${list.clusterId}, but the current list has ${held.clusterId}`);
   }

@@ -173,6 +173,13 @@ export function resume(follow: Follow, out: FollowEffects): Follow {
   return follow.sync === null ? follow : ask(follow, follow.sync, out);
 }
 
+/** Fetches the whole model, because the router's copy differs from it. No change is applied to that copy any more. */
+export function reload(follow: Follow, out: FollowEffects): Follow {
+  const { held } = follow;
+  if (held === null) return follow;
+  return startModel({ ...raise(follow, held), held: null, anchor: held.timeline, sync: null }, 0, out, held);
+}
+
 /** After a disconnect, no request is outstanding any more. */
 export function pause(follow: Follow): Follow {
   return follow.sync === null ? follow : { ...follow, sync: { ...follow.sync, request: null } };
@@ -323,7 +330,9 @@ function olderThanKnown(follow: Follow, position: Position, out: FollowEffects):
  */
 function onOlderReply(follow: Follow, sync: ModelSync, out: FollowEffects): Follow {
   const olderReplies = sync.olderReplies + 1;
-  if (olderReplies < limits.olderRepliesMax) return retry(follow, { ...sync, olderReplies }, 0, out);
+  // The controllers answer, so earlier failures are no reason to wait long.
+  const attempt = Math.min(sync.attempt, sync.olderReplies);
+  if (olderReplies < limits.olderRepliesMax) return retry(follow, { ...sync, olderReplies, attempt }, 0, out);
   const forgetful = giveUp(follow, out);
   return follow.held === null ? startModel(forgetful, 0, out) : startChanges(forgetful, 0, out);
 }

@@ -26,6 +26,7 @@ export function sayHello(turn: Turn, controller: string | null): void {
     indexTypes: [...settings.indexTypes],
     position: state.follow.held,
     endpoints: endpoints?.position ?? null,
+    clusterId: endpoints?.clusterId,
     incarnation: settings.incarnation,
   };
   turn.out.push({ effect: 'count', counter: 'hellos' }, { effect: 'hello', request, hello, controller });
@@ -37,7 +38,7 @@ export function onHelloAnswered(turn: Turn, request: number, reply: HelloReply |
   turn.state = { ...turn.state, hello: { ...hello, outstanding: false } };
   // The controller of this session does not answer, so ask any other.
   if (reply === null && session !== null && hello.controller !== null) sayHello(turn, null);
-  else if (reply === null) askNext(turn, () => helloAgain(turn));
+  else if (reply === null) askNext(turn, () => helloAgain(turn, limits.unservedRetryMs));
   else if (reply.ok) onWelcome(turn, reply);
   else if (isRetryable(QuorateError.fromWire(reply.error))) helloAgain(turn);
   else onDeclined(turn, reply.error);
@@ -50,7 +51,7 @@ function onWelcome(turn: Turn, reply: Welcome): void {
   if (reply.protocolVersion < protocol.min || reply.protocolVersion > protocol.max) {
     const message = `the controller ${reply.controller} speaks version ${reply.protocolVersion}`;
     onDeclined(turn, new QuorateError('unsupported-version', message).toWire());
-  } else if (isOfStranger(turn, reply)) helloAgain(turn);
+  } else if (isOfStranger(turn, reply)) helloAgain(turn, limits.unservedRetryMs);
   else onAccepted(turn, reply);
 }
 

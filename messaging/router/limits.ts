@@ -28,6 +28,11 @@ export const routerLimits = {
   reportSpreadMs: 100,
   /** Longest wait of a refused router before it asks again, because the controllers may have been upgraded. */
   refusedRetryMs: 30_000,
+  /**
+   * Longest wait between hellos while no controller of the router's cluster answers. It is the usual interval of heartbeats,
+   * so that blank controllers and other clusters of the same name learn of the router as soon as of any other.
+   */
+  unservedRetryMs: 5_000,
   /** An alert of one kind is sent once in this time. */
   alertWindowMs: 60_000,
   /** Alerts waiting for a leader; beyond this, the oldest is dropped. */

@@ -4,9 +4,13 @@ import { entitiesSha256 } from '../entity-hash.js';
 import type { Position } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { ModelReport } from '../schemas/router.js';
+import { frozen } from './frozen.js';
 import { contains, type Part } from './part.js';
 
-/** A live, read-only view of the newest state. It cannot change between two `await`s of the application. */
+/**
+ * A live, read-only view of the newest state. It cannot change between two `await`s of the application. Its entities are frozen:
+ * copy an array before you sort it.
+ */
 export interface ModelView {
   get(kind: string, id: string): Entity | undefined;
   /** All entities of a kind, in no particular order. The array is a copy. */
@@ -66,7 +70,7 @@ export class RouterModel implements ModelView {
    * @param part the part after the change; null where the whole model is held
    */
   apply(change: ModelChange, source: RouterChange['source'], part: Part | null): readonly RouterChange[] {
-    const { type, entity, position } = change;
+    const { type, entity, position } = frozen(change);
     this.#position = position;
     const isSamePart = part === this.#part;
     this.#part = part;
@@ -94,7 +98,7 @@ export class RouterModel implements ModelView {
 
   /** Moves to the controllers' `position`; nothing in the model changed on the way. */
   advance(position: Position): void {
-    this.#position = position;
+    this.#position = frozen(position);
   }
 
   /** Replaces the whole model and returns the differences. */
@@ -103,12 +107,12 @@ export class RouterModel implements ModelView {
     this.#kinds = new Map();
     this.#size = 0;
     this.#entitiesSha256 = undefined;
-    this.#position = position;
+    this.#position = frozen(position);
     this.#part = part;
     const changes: RouterChange[] = [];
     for (const entity of entities) {
       const old = before.get(entity.kind)?.get(entity.id);
-      this.#put(entity);
+      this.#put(frozen(entity));
       if (old === undefined) changes.push({ type: 'created', entity, position, source: 'model' });
       else if (!isSame(old, entity)) changes.push({ type: 'updated', entity, position, source: 'model' });
     }

@@ -113,6 +113,7 @@ function step(turn: Turn, input: RouterInput): void {
       return;
     case 'direct':
       if (input.direct.what === 'report') reportSoon(turn);
+      else if (input.direct.what === 'reload' && turn.state.session !== null) follow(turn, following.reload);
       else helloSoon(turn);
       return;
     case 'timer':
@@ -187,6 +188,7 @@ function beat(turn: Turn): void {
     incarnation: settings.incarnation,
     position: followed.held,
     endpoints: endpoints?.position ?? null,
+    clusterId: endpoints?.clusterId,
     controller: session.controller,
     protocolVersion: session.protocolVersion,
     version: settings.version,

@@ -45,6 +45,15 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   z.object({ workflow: z.literal('migrate'), node: nodeIdSchema.nullable().default(null), ...leaveBehind }),
   /** A cluster becomes a standalone controller again, and the other members are removed. Default for `node`: the leader. */
   z.object({ workflow: z.literal('rollback'), node: nodeIdSchema.nullable().default(null), ...leaveBehind }),
+  /**
+   * Routers that hold another model give it up and follow this cluster. The leader fills in the ids of the other clusters that
+   * they follow, and the highest epoch among them.
+   */
+  z.object({
+    workflow: z.literal('adopt'),
+    clusterIds: z.array(z.string().max(64)).max(128).default([]),
+    epoch: z.int().min(0).default(0),
+  }),
 ]);
 export type WorkflowParameters = z.infer<typeof workflowParametersSchema>;
 export type WorkflowName = WorkflowParameters['workflow'];
@@ -83,7 +92,14 @@ export function isAsked(parameters: OperationParameters): parameters is Workflow
 }
 
 /** Workflows that cannot be undone. Scripts confirm them by name, with `--i-understand`. */
-const dangerousWorkflows: ReadonlySet<WorkflowName> = new Set(['remove', 'replace', 'restore', 'migrate', 'rollback']);
+const dangerousWorkflows: ReadonlySet<WorkflowName> = new Set([
+  'remove',
+  'replace',
+  'restore',
+  'migrate',
+  'rollback',
+  'adopt',
+]);
 
 export function isDangerous(workflow: WorkflowName): boolean {
   return dangerousWorkflows.has(workflow);

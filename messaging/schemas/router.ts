@@ -24,6 +24,11 @@ export const endpointListSchema = z.object({
   v: messageVersionSchema,
   cluster: z.string(),
   clusterId: z.string(),
+  /**
+   * Ids of earlier clusters whose routers an operator has told to follow this one. Absent from older controllers, whose list a
+   * router of any cluster id takes if the epoch is higher.
+   */
+  succeeds: z.array(z.string()).optional(),
   position: positionSchema,
   controllers: z
     .array(endpointSchema)
@@ -35,6 +40,11 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
   readonly controllers: readonly [Endpoint, ...Endpoint[]];
 };
 
+/** The cluster id in the router's list of controllers. Absent if the router has no list, or is older. */
+const followedCluster = { clusterId: z.string().max(64).optional() };
+/** Number of entities that the router holds. Absent from older routers. */
+const heldEntities = { entities: z.int().min(0).optional() };
+
 export const helloRequestSchema = z.object({
   router: identifierSchema,
   /** Software version of the router, for people. */
@@ -45,6 +55,8 @@ export const helloRequestSchema = z.object({
   position: positionSchema.nullable(),
   /** Position of the router's list of controllers; null: it has none. If absent, the answer always contains the list. */
   endpoints: positionSchema.nullable().optional(),
+  ...followedCluster,
+  ...heldEntities,
   /** Increases at each start of the router. */
   incarnation: z.int(),
 });
@@ -89,6 +101,8 @@ export const heartbeatSchema = z.object({
   position: positionSchema.nullable(),
   /** Position of the router's list of controllers. */
   endpoints: positionSchema.nullable(),
+  ...followedCluster,
+  ...heldEntities,
   /** The controller that answered the router's hello. */
   controller: z.string(),
   protocolVersion: z.int(),
@@ -114,6 +128,7 @@ export type Heartbeat = z.infer<typeof heartbeatSchema>;
 export const syncRequestSchema = z.object({
   v: messageVersionSchema,
   router: identifierSchema,
+  ...followedCluster,
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({
@@ -181,11 +196,13 @@ export const routerAlertReplySchema = z.object({
  * Messages on `to-router.<id>`, from the controllers to one router.
  *
  * `hello-again` is sent to a router that fell behind without noticing, because the last event before a pause was lost: the answer
- * to its hello shows the newest position. `report` asks for a heartbeat that includes a model report.
+ * to its hello shows the newest position. `report` asks for a heartbeat that includes a model report. `reload` is sent to a router
+ * whose report differs from the model: it fetches the whole model again, and keeps its own until then.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
   z.object({ v: messageVersionSchema, what: z.literal('report') }),
+  z.object({ v: messageVersionSchema, what: z.literal('reload') }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 

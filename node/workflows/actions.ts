@@ -95,6 +95,12 @@ export interface Actions extends FactGatherer {
    * standalone. Resolves when the controller serves in the new mode; rejects without a change if that is impossible.
    */
   changeMode(to: IndexType): Promise<void>;
+  /** Lets the routers of these clusters follow this one, and begins a timeline above `epoch`, unless it has begun already. */
+  adoptRouters(given: {
+    readonly clusterIds: readonly string[];
+    readonly epoch: number;
+    readonly timelineId: string;
+  }): Promise<void>;
   /** Checks whether the connected routers hold the present model. */
   routersArrived(except: readonly string[]): Promise<RoutersArrived>;
   /**

@@ -6,6 +6,7 @@ import type {
   WorkflowName,
   WorkflowParameters,
 } from '../../messaging/index.js';
+import { adopt } from './adopt.js';
 import { beginnings } from './beginnings.js';
 import type { ParametersOf, Workflow } from './definition.js';
 import { join } from './join.js';
@@ -29,6 +30,7 @@ export const workflows: { readonly [Name in WorkflowName]: Workflow<ParametersOf
   migrate,
   rollback,
   upgrade,
+  adopt,
 };
 
 const known: { readonly [Name in OperationParameters['workflow']]: Workflow } = { ...workflows, ...beginnings };

@@ -30,8 +30,8 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   chooseTarget?(facts: Facts): string | null;
   /** The controller that is to become a member, if there is one. It is probed before the checks. */
   candidate?(parameters: Parameters): string;
-  /** Facts that only some workflows need, and that cost something to gather. `mode` may be asked of a standalone controller. */
-  readonly needs?: 'mode' | 'restore';
+  /** Facts that only some workflows need, and that cost something to gather. All but `restore` work on a standalone controller. */
+  readonly needs?: 'mode' | 'restore' | 'adoption';
   /** Fills in the parameters that the request left open. The operation keeps them when the leader changes. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;
   /** The first of the entities that the workflow would change, for the plan. */

@@ -48,6 +48,8 @@ export interface Facts {
   readonly restore: RestoreFacts | null;
   /** Facts for a change between cluster and standalone; null for every other workflow. */
   readonly mode?: ModeFacts | null;
+  /** Facts for an adoption of routers; null for every other workflow. */
+  readonly adoption?: AdoptionFacts | null;
   /** Routers that are online, with the index of the list of controllers that each holds; null if it holds none yet. */
   readonly routers: readonly {
     readonly id: string;
@@ -75,6 +77,20 @@ export interface ModeFacts {
   readonly deniedSubjects: readonly string[];
   /** Limit of the NATS server that the controller is connected to. */
   readonly maxPayloadBytes: number;
+}
+
+export interface AdoptionFacts {
+  /** Number of entities in this cluster's model. */
+  readonly entities: number;
+  /** Routers that keep a model which this cluster does not have. */
+  readonly routers: readonly {
+    readonly id: string;
+    /** The id of the other cluster that the router follows; null if it follows this one, or does not say. */
+    readonly otherClusterId: string | null;
+    readonly epoch: number;
+    /** Null if the router does not say. */
+    readonly entities: number | null;
+  }[];
 }
 
 export interface RestoreFacts {

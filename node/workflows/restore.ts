@@ -3,7 +3,6 @@
  * the staged file lies beside the model, and the pause of writes ends with the operation, whoever leads. The backup is taken
  * after writes are paused, so that it holds every acknowledged write.
  */
-import { createHash } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
 import { formatCount } from '../../messaging/text/words.js';
@@ -14,6 +13,7 @@ import { restore as checks, cluster } from './checks/index.js';
 import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import type { RestoreAnswer } from './facts.js';
 import { impactNow } from './impact.js';
+import { hasSwitched, timelineIdOf } from './steps/timeline.js';
 import { backupName, failed, isPassing, waitUntil } from './steps/waits.js';
 
 export const stageMaxMs = 3_600_000;
@@ -32,21 +32,10 @@ function fileOf({ parameters }: Work): RestoreFile {
   return parameters;
 }
 
-/** Id of the timeline that this operation begins. It tells any leader whether the restore has happened. */
-function timelineIdOf({ operation, parameters }: Work): string {
-  const { id, startedAt } = operation;
-  const hash = createHash('sha256')
-    .update(JSON.stringify([id, startedAt, parameters]))
-    .digest('hex');
-  return `${hash.slice(0, 8)}-${hash.slice(8, 12)}-8${hash.slice(13, 16)}-a${hash.slice(17, 20)}-${hash.slice(20, 32)}`;
-}
-
 const restored: NoReturn = {
   because: 'the restored model may already be in use',
   instead: 'Wait until the operation ends. To go back, restore the backup that the step `back-up` names.',
 };
-
-const hasSwitched = (work: Work) => work.actions.position().timeline.id === timelineIdOf(work);
 
 /** Members that the leader hears, itself among them. */
 function heard({ actions }: Work): readonly string[] {

@@ -28,6 +28,7 @@ const commandOf: Readonly<Record<WorkflowName, string>> = {
   migrate: 'migrate',
   rollback: 'migrate',
   upgrade: 'upgrade',
+  adopt: 'routers adopt',
 };
 
 test('every workflow can be tried, scripted and left alone; what cannot be taken back is named twice', (t) => {

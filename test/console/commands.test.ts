@@ -16,6 +16,7 @@ const sameOnCommandLine: Readonly<Record<string, string>> = {
   upgrade: 'upgrade',
   migrate: 'migrate',
   rollback: 'migrate',
+  adopt: 'routers adopt',
   watch: 'operations watch',
   resume: 'operations resume',
   cancel: 'operations cancel',

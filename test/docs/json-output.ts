@@ -210,6 +210,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'members promote': planned,
   'members demote': planned,
   migrate: planned,
+  'routers adopt': planned,
   upgrade: { ...planned, note: 'Without an ID: one object for each member, one after the other.' },
   restore: {
     ...planned,

@@ -1,7 +1,4 @@
-/**
- * A cluster that has forgotten what its routers know: all its controllers came back from older copies, or it was made anew
- * under its old name. The routers that run meanwhile hold its model soon, and follow it.
- */
+/** A cluster whose controllers all came back from older copies. The routers that ran meanwhile take its model again. */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -84,6 +81,11 @@ test.serial('all controllers came back from older copies: routers that were ahea
   t.deepEqual([...wronglyInSync], []);
   const after = await createServices(cluster, 'new');
   t.true(after.timeline.epoch > before.timeline.epoch);
+  const { changes } = await cluster.api.request('model.history', {});
+  t.true(
+    changes.some(({ entity }) => entity.name === 'kept'),
+    'the journal survives',
+  );
   await followed(cluster, after);
   const services = async (): Promise<readonly string[]> => {
     const entities = await cluster.modelOf('n1');
@@ -95,21 +97,5 @@ test.serial('all controllers came back from older copies: routers that were ahea
   t.deepEqual(await services(), ['kept', 'lost-1', 'lost-2', 'lost-3', 'lost-4']);
   await cluster.waitUntil(() => !alarmsOf(cluster).includes('history-lost'), 'the end of the alarm', slowMs);
   await followed(cluster, await createServices(cluster, 'newer'));
-  await cluster.end();
-});
-
-test.serial('a cluster made anew under its old name: the routers that ran on follow it', async (t) => {
-  t.timeout(4 * slowMs);
-  const cluster = await startCluster({ controllers: 1, routers: 2 });
-  const before = await createServices(cluster, 'old-1', 'old-2');
-  await followed(cluster, before);
-  await cluster.kill('n1');
-  rmSync(cluster.node('n1').dataDirectory, { recursive: true });
-  await cluster.restart('n1');
-  await cluster.waitUntil(() => alarmsOf(cluster).includes('history-lost'), 'the alarm', slowMs);
-  await cluster.leader();
-  const after = await createServices(cluster, 'new');
-  t.true(after.timeline.epoch > before.timeline.epoch);
-  await followed(cluster, after);
   await cluster.end();
 });

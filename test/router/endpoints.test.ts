@@ -35,6 +35,16 @@ interface Case {
 
 const table: readonly Case[] = [
   { what: 'the first', incoming: good, held: null, is: 'accept' },
+  {
+    what: 'of another cluster with a higher epoch, which has not adopted the routers',
+    incoming: { ...good, clusterId: 'new', succeeds: ['third'], position: ofTimeline('B', 1_003) },
+    is: 'other-cluster',
+  },
+  {
+    what: 'of another cluster that has adopted them',
+    incoming: { ...good, clusterId: 'new', succeeds: ['id'], position: ofTimeline('B', 1_003) },
+    is: 'accept',
+  },
   { what: 'the same again', incoming: structuredClone(good), is: 'same' },
   { what: 'a newer one', incoming: { ...good, position: atIndex(51) }, is: 'accept' },
   {
@@ -192,7 +202,7 @@ test('controllers cannot make an empty list', (t) => {
   const source = { cluster: 'test', clusterId: 'id', position: good.position };
   t.is(makeEndpointList({ ...source, members: [] }), null);
   t.is(makeEndpointList({ ...source, members: [{ ...endpoint('n1'), addresses: [' '] }] }), null);
-  t.deepEqual(makeEndpointList({ ...source, members: [endpoint('n2'), endpoint('n1')] }), { ...good });
+  t.deepEqual(makeEndpointList({ ...source, members: [endpoint('n2'), endpoint('n1')] }), { ...good, succeeds: [] });
   t.is(asEndpointList({ ...good, controllers: [] }), null);
 });
 

@@ -13,6 +13,7 @@ import {
   onSyncReply,
   onSyncTimer,
   pause,
+  reload,
   resume,
   type SyncOutcome,
 } from '../../messaging/router/follow.js';
@@ -210,6 +211,14 @@ test('a model that live changes have overtaken is not used', (t) => {
   router.reply(page(32, null));
   t.deepEqual(router.took(), []);
   t.is(router.follow.held?.index, 33);
+  t.true(isFollowing(router.follow));
+});
+
+test('a reload replaces the model even at the same position, and live changes wait for it', (t) => {
+  const router = Router.live(20).run(reload).hear(change(21));
+  router.reply(page(19, null)).timer();
+  router.reply(page(20, null));
+  t.deepEqual(router.took(), ['ask page one of any', 'wait', 'ask page one of any', 'model at 20@1', 'apply 21']);
   t.true(isFollowing(router.follow));
 });
 

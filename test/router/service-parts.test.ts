@@ -228,7 +228,7 @@ for (const [what, router, controller, expected] of [
     { ...facts, protocol: { min: 1, max: 4 } },
     4,
   ],
-  ['a router that is too new', { ...hello, protocol: { min: 5, max: 9 } }, facts, 'unsupported-version'],
+  ['a router that is too new', { ...hello, protocol: { min: 98, max: 99 } }, facts, 'unsupported-version'],
   ['a router that is too old', hello, { ...facts, protocol: { min: 2, max: 9 } }, 'unsupported-version'],
   ['a router that does not know raft indexes', { ...hello, indexTypes: ['legacy' as const] }, facts, 'hello-refused'],
   [

@@ -30,6 +30,7 @@ const victims: Readonly<Record<WorkflowName | 'recover', readonly Victim[]>> = {
   upgrade: ['leader', 'target', 'terminal'],
   rollback: ['leader', 'target', 'target for good', 'terminal'],
   migrate: ['leader', 'terminal'],
+  adopt: ['leader', 'terminal'],
   recover: ['target', 'terminal'],
 };
 
@@ -38,6 +39,7 @@ export const leftOut: Readonly<Partial<Record<Cell['workflow'], string>>> = {
   upgrade:
     'No *target for good*: the step `restart` waits for the operator as long as it takes, and one who does not come back is what it waits for.',
   migrate: 'No *target*: there is one controller, which runs it, and is started again.',
+  adopt: 'No *target*: it is about routers, which follow whenever they return.',
   recover: 'No *leader*: there is none. No *target for good*: the survivor is all that is left.',
 };
 

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { OperationView, WorkflowName } from '../../messaging/index.js';
 import { supportedVersions } from '../../messaging/protocol.js';
 import type { Launch } from '../support/cluster.js';
+import { hasAlarm, startForeignRouter } from '../support/foreign-router.js';
 import { eventually } from '../support/wait.js';
 import { patienceMs, type World } from './world.js';
 
@@ -241,6 +242,26 @@ const rollback: Scenario['prepare'] = async (world) => {
   };
 };
 
+/** A router starts with the list of controllers of an earlier cluster. */
+const adopt: Scenario['prepare'] = async (world) => {
+  await world.voters(3);
+  const { cluster } = world;
+  const router = await startForeignRouter(cluster, world.newId());
+  await cluster.waitUntil(hasAlarm('routers-not-following'), 'the alarm', patienceMs);
+  return {
+    args: ['routers', 'adopt', ...confirmed(cluster.name)],
+    target: await cluster.leader(patienceMs),
+    problems: async (ended) => {
+      if (!done(ended)) return router.model.position === null ? [] : [`${ended.state}, and the router follows`];
+      return eventually(() => router.phase === 'live', { what: 'the router to follow', timeoutMs: patienceMs }).then(
+        () => [],
+        (error: unknown) => [String(error)],
+      );
+    },
+    tidy: () => router.close(),
+  };
+};
+
 export const scenarios: Readonly<Record<WorkflowName, Scenario>> = {
   join: { world: 'cluster', prepare: join },
   remove: { world: 'cluster', prepare: remove },
@@ -249,6 +270,7 @@ export const scenarios: Readonly<Record<WorkflowName, Scenario>> = {
   demote: { world: 'cluster', prepare: demote },
   transfer: { world: 'cluster', prepare: transfer },
   restore: { world: 'cluster', prepare: restore },
+  adopt: { world: 'cluster', prepare: adopt },
   migrate: { world: 'standalone', prepare: migrate },
   rollback: { world: 'standalone', prepare: rollback },
   upgrade: { world: 'older', prepare: upgrade },

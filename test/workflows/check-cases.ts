@@ -578,7 +578,31 @@ const modeCases: typeof cases = {
   ],
 };
 
-export const all = { ...cases, ...modeCases };
+const adopt: WorkflowParameters = { workflow: 'adopt', clusterIds: [], epoch: 0 };
+/** Routers of `otherClusterId` that hold so many entities each. */
+const holding = (otherClusterId: string | null, ...counts: readonly (number | null)[]): Change => ({
+  adoption: {
+    entities: 2,
+    routers: counts.map((entities, at) => ({ id: `r${at}`, otherClusterId, epoch: 1, entities })),
+  },
+});
+
+const adoptionCases: typeof cases = {
+  'adoption-understood': [
+    ['ok', adopt, { gates: [{ gate: 'router-adoption', version: 5, index: 1, at: 1 }] }, /the journal is kept/],
+    ['warn', adopt, { gates: [], ...holding(null, 5) }, /the journal is cleared/],
+    ['fail', adopt, { gates: [], ...holding('old', 5) }, /not enabled yet/],
+  ],
+  'what-routers-lose': [
+    ['ok', adopt, holding('old', 0), /nothing is lost/],
+    ['warn', adopt, holding('old', 20, 20), /^r0 and r1 will give up 20 entities for the 2 of this cluster\./],
+    ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will give up at most 20 .* 1 older router may/],
+    ['warn', adopt, holding(null, null), /an unknown number of entities/],
+    ['fail', adopt, holding(null), /no router is heard/],
+  ],
+};
+
+export const all = { ...cases, ...modeCases, ...adoptionCases };
 
 export const checks = new Map(
   Object.values(workflows).flatMap((workflow) => workflow.checks.map((check) => [check.name, check] as const)),
@@ -595,6 +619,8 @@ function whole(parameters: WorkflowParameters): Facts {
       return { ...facts, ...mode({}), ...voters('a'), heard: [] };
     case 'rollback':
       return { ...facts, ...mode({ standalone: false }), ...gated('rollback') };
+    case 'adopt':
+      return { ...facts, ...holding('old', 5), ...gated('router-adoption') };
     case 'join':
     case 'remove':
     case 'replace':

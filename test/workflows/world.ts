@@ -482,6 +482,12 @@ export class World {
       // A migration as a whole is tried with real processes: see test/e2e/migration.test.ts.
       allPublished: () => Promise.resolve(this.published),
       changeMode: (indexType) => this.counted(self, `count by ${indexType}`, () => this.changeMode()),
+      adoptRouters: ({ epoch, timelineId }) =>
+        this.counted(self, 'adopt routers', async () => {
+          const timeline = { id: timelineId, epoch: epoch + 1_000 };
+          const data = encodeCommand({ type: 'timeline.continue', timeline, lostHistory: null });
+          await this.propose(self, { type: 'normal', data });
+        }),
       routersArrived: () => {
         if (this.routers === undefined)
           return Promise.reject(new QuorateError('internal', 'this world has no routers'));

@@ -61,6 +61,7 @@ import {
 } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
+import { routersAdoptCommand } from './routers/adopt.js';
 import { routerCommand } from './routers/router.js';
 import { routerEnrolCommand } from './routers/router-enrol.js';
 import { routersCommand } from './routers/routers.js';
@@ -106,6 +107,7 @@ export const commands: readonly Command[] = [
   operationCancelCommand,
   operationResumeCommand,
   routersCommand,
+  routersAdoptCommand,
   modelGroup,
   modelListCommand,
   modelGetCommand,

@@ -24,10 +24,12 @@ export function offersOf(state: State): readonly Offer[] {
   // Silent members come first, because they are the likeliest to be removed or replaced.
   const rows = [...membersOf(state)].sort((a, b) => Number(b.silent) - Number(a.silent));
   const barred = barredBy(state);
-  return [...rows.flatMap((row) => offersFor(row, rows)), ...clusterOffers(state)].map((offer) => ({
-    ...offer,
-    blocked: barred ?? offer.blocked,
-  }));
+  return [...rows.flatMap((row) => offersFor(row, rows)), ...clusterOffers(state), ...routerOffers(rows)].map(
+    (offer) => ({
+      ...offer,
+      blocked: barred ?? offer.blocked,
+    }),
+  );
 }
 
 /** The reason why no change at all is possible now; null if changes are possible. */
@@ -111,6 +113,14 @@ function clusterOffers(state: State): readonly Offer[] {
       leaveBehind: [],
     }),
   ];
+}
+
+function routerOffers(rows: readonly MemberRow[]): readonly Offer[] {
+  const isNeeded = rows.some(({ record }) =>
+    record?.status.alarms.some(({ code }) => code === 'routers-not-following'),
+  );
+  const parameters = { workflow: 'adopt', clusterIds: [], epoch: 0 } satisfies WorkflowParameters;
+  return isNeeded ? [offer(null, 'adopt', 'Make all routers follow this cluster', 'other model', parameters)] : [];
 }
 
 function offer(node: string | null, id: string, title: string, words: string, parameters: WorkflowParameters): Offer {

@@ -61,6 +61,8 @@ function commandFor(state: State, { code, node, operation }: Reason): string | n
     }
     case 'standalone':
       return `migrate ${node}`;
+    case 'routers-not-following':
+      return 'adopt';
     case 'joint':
       return 'operations';
     default:

@@ -182,7 +182,11 @@ export class Services {
         configuration: () => (state.now === 'member' ? storage.model.meta()?.configuration : undefined),
       }),
       new LostHistory({
-        ...{ clock, log, alarms, events, replica, reader: readerOf(storage.model) },
+        ...{ clock, log, alarms, events, replica, model: storage.model, reader: readerOf(storage.model) },
+        isCopy: (node) => {
+          const status = board.get(node)?.status;
+          return status?.copied === true && status.position?.timeline.id === storage.model.meta()?.position.timeline.id;
+        },
         routers: () => this.#routers,
         barrier: () => readBarrier(replica),
         mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
@@ -220,7 +224,7 @@ export class Services {
       if (outcome.type === 'restored') this.#onRestored(outcome.index);
       // The model stays the same, but its changes are counted on a new timeline.
       if (outcome.type === 'timeline') this.historyChanged(outcome.index);
-      if (outcome.type === 'configured' || outcome.type === 'described') {
+      if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') {
         this.#routers?.refresh();
         status.changed();
       }
@@ -234,8 +238,6 @@ export class Services {
     const { storage, log, config, events } = this.#common;
     const position = storage.model.meta()?.position;
     log.info('restored the model', { index, timeline: position?.timeline });
-    // A restore is the remedy that this alarm names.
-    this.#sources.watches.alarms.clear('history-lost');
     events.restart(index);
     if (this.#leading)
       events.cluster('model.restored', {

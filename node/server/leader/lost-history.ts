@@ -1,24 +1,30 @@
 /**
  * Detects from routers that a cluster has lost part of its history. If all controllers came back from older copies, the
- * cluster uses the same indexes again, and a router with a higher index ignores new changes as old ones. If a cluster was
- * created anew under its old name, its history has a lower epoch than the one that routers follow. Both are proven by a
- * router at a position that this history never reached, or with other entities at one of its positions. The leader then
+ * cluster uses the same indexes again, and a router with a higher index ignores new changes as old ones. The leader then
  * commits one entry that begins a new timeline above all known ones, and every router takes the whole model, including
- * routers that are away now.
+ * routers that are away now. The journal stays.
  *
- * A router may be wrong, or lie. So each router is believed once a day, and none while another cluster of this name is
- * heard, because the router may belong to that one.
+ * One router may be faulty, so it is never enough: see {@link witnessesOfLoss}. No timeline begins while another cluster of
+ * this name is heard, or within a day of the last one.
  */
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
 import { createTimeline } from '../../cluster/start/timeline.js';
-import { encodeCommand } from '../../model/index.js';
+import { encodeCommand, type ModelStore } from '../../model/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
-import { type Claim, RouterArrival, type RouterModelReader, type RouterService } from '../routers/index.js';
+import {
+  type Claim,
+  isBeyond,
+  type Objection,
+  RouterArrival,
+  type RouterModelReader,
+  type RouterService,
+} from '../routers/index.js';
+import { DivergedRouters, routersInWords } from './diverged-routers.js';
 
 export interface LostHistoryOptions {
   readonly clock: Clock;
@@ -26,41 +32,46 @@ export interface LostHistoryOptions {
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly events: Pick<EventPublisher, 'cluster'>;
   readonly replica: Pick<Replica, 'propose'>;
+  readonly model: Pick<ModelStore, 'meta' | 'record'>;
   readonly reader: RouterModelReader;
   readonly routers: () => RouterService | undefined;
+  /** Whether a controller reports that its data directory was found to be a copy in the present timeline. */
+  readonly isCopy: (node: string) => boolean;
   /** Resolves if this controller still leads and has applied all committed entries. */
   readonly barrier: () => Promise<unknown>;
   /** Whether another cluster of this name is heard, or an operation runs that may begin a timeline itself. */
   readonly mustWait: () => boolean;
 }
 
+type Witness = Pick<Claim, 'id' | 'position'>;
+
 const lookEveryMs = 500;
 /** After a start, others and their routers need a moment to be heard. */
 const firstLookMs = 5_000;
-/** A router that was believed is not believed again for this long. */
-const believedMs = 24 * 3_600_000;
-/** Bound on witnesses of one timeline; a single one is enough. */
-const witnessesMax = 1_000;
+/** A reload ends a router's testimony, so all routers get two heartbeats to be heard and compared before the first. */
+const firstReloadMs = 12_000;
+/** For this long after a timeline began here, the alarm stays and no other one begins. */
+const lossRememberedMs = 24 * 3_600_000;
 /** Interval for comparing the contents of routers; routers with equal contents are not asked again. */
 const compareEveryMs = 60_000;
 const compareForMs = 10_000;
-/** No real history is this many timelines ahead, and following such a claim would use up the numbers. */
-export const epochStepMax = 1_000_000;
 const alarm = 'history-lost';
 
 export class LostHistory {
   readonly #options: LostHistoryOptions;
-  readonly #believedAtMs = new Map<string, number>();
   readonly #arrival: RouterArrival;
+  readonly #diverged: DivergedRouters;
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #comparedAtMs = 0;
+  #isReloading = false;
   #looking = false;
 
   constructor(options: LostHistoryOptions) {
     this.#options = options;
     const { routers, reader, clock } = options;
     this.#arrival = new RouterArrival({ routers, reader, now: () => clock.monotonicMs() });
+    this.#diverged = new DivergedRouters(options);
   }
 
   /** As leader. */
@@ -75,6 +86,8 @@ export class LostHistory {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
     this.#arrival.end();
+    this.#diverged.stop();
+    this.#options.alarms.clear(alarm);
   }
 
   /** The reason why a router is not in sync whatever its position says, also while no new timeline may begin. */
@@ -89,37 +102,58 @@ export class LostHistory {
   }
 
   async look(): Promise<void> {
-    const { clock, mustWait, barrier, alarms } = this.#options;
-    const now = clock.monotonicMs();
-    for (const [id, atMs] of this.#believedAtMs) if (now - atMs > believedMs) this.#believedAtMs.delete(id);
-    if (this.#believedAtMs.size === 0) alarms.clear(alarm);
+    const { clock, mustWait, barrier } = this.#options;
+    this.#reportLoss();
     if (this.#looking) return;
-    const mayBegin = now - this.#startedAtMs >= firstLookMs && !mustWait();
+    const now = clock.monotonicMs();
+    const hasListened = now - this.#startedAtMs >= firstLookMs;
     this.#looking = true;
     try {
-      const doubts = new Set(this.#claims().map((claim) => this.contentsOf(claim)));
-      if ((mayBegin && this.#isComparisonDue(now)) || doubts.has('checking')) await this.#compare();
+      const isDue = hasListened && !mustWait() && (this.#isReloading || this.#isComparisonDue(now));
+      if (isDue || this.#claims().some((claim) => this.contentsOf(claim) === 'checking')) await this.#compare();
       else this.#arrival.end();
-      if (!mayBegin || !doubts.has('differs') || this.#witnesses().length === 0) return;
+      if (!hasListened) return;
       // A deposed leader may itself be behind the routers without knowing it.
-      await barrier();
-      const witnesses = this.#witnesses();
-      if (witnesses.length > 0 && this.#stopLooking !== undefined && !mustWait()) this.#begin(witnesses);
+      if (this.#objections().length > 0 || this.#differing().length > 0) await barrier();
+      if (this.#stopLooking !== undefined) await this.#decide(now);
     } catch {
-      // Without a quorum no timeline can begin; the next look tries again.
+      // Without a quorum nothing can be decided; the next look tries again.
     } finally {
       this.#looking = false;
     }
+  }
+
+  async #decide(now: number): Promise<void> {
+    const { model, mustWait, isCopy } = this.#options;
+    const meta = model.meta();
+    if (meta === undefined) return;
+    const [objections, differing] = [this.#objections(), this.#differing()];
+    if (mustWait()) return this.#diverged.report(objections);
+    const { voters } = meta.configuration;
+    const isCopied = voters.filter(isCopy).length * 2 > voters.length;
+    const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing });
+    const mayBegin = this.#recentLoss() === undefined && model.record('gate', 'lasting-journal') !== undefined;
+    if (witnesses.length > 0 && mayBegin) return this.#begin(witnesses);
+    this.#diverged.report(objections);
+    if (now - this.#startedAtMs < firstReloadMs) return;
+    const ids = differing.map(({ id }) => id);
+    this.#isReloading = this.#diverged.reload(ids, now);
   }
 
   #claims(): readonly Claim[] {
     return [...(this.#options.routers()?.positions() ?? [])];
   }
 
-  #witnesses(): readonly Claim[] {
-    return this.#claims()
-      .filter((claim) => this.contentsOf(claim) === 'differs' && !this.#believedAtMs.has(claim.id))
-      .slice(0, witnessesMax);
+  #objections(): readonly Objection[] {
+    return this.#options.routers()?.objections() ?? [];
+  }
+
+  /** Routers with other entities than the model had at their position. */
+  #differing(): readonly Claim[] {
+    const held = this.#options.reader.position();
+    return this.#claims().filter(
+      (claim) => held !== null && !isBeyond(claim.position, held) && this.contentsOf(claim) === 'differs',
+    );
   }
 
   #isComparisonDue(now: number): boolean {
@@ -133,25 +167,37 @@ export class LostHistory {
     if (waitingFor.length === 0) this.#arrival.end();
   }
 
-  #begin(witnesses: readonly Claim[]): void {
-    const { replica, reader, clock } = this.#options;
+  async #begin(witnesses: readonly Witness[]): Promise<void> {
+    const { replica, reader, clock, log, events } = this.#options;
     const held = reader.position();
     if (held === null) return;
     const timeline = createTimeline([held.timeline, ...witnesses.map(({ position }) => position.timeline)]);
-    for (const { id } of witnesses) this.#believedAtMs.set(id, clock.monotonicMs());
-    replica.propose(encodeCommand({ type: 'timeline.begin', timeline }), (result) => {
-      if (result.ok && result.entry.outcome.type === 'timeline') this.#tell(witnesses, held, timeline.epoch);
-      // No timeline began, so these routers may be believed again.
-      else for (const { id } of witnesses) this.#believedAtMs.delete(id);
+    const message = lossInWords(witnesses, held, timeline.epoch);
+    const command = encodeCommand({ type: 'timeline.continue', timeline, lostHistory: { at: clock.now(), message } });
+    const hasBegun = await new Promise<boolean>((resolve) =>
+      replica.propose(command, (result) => resolve(result.ok && result.entry.outcome.type === 'timeline')),
+    );
+    if (!hasBegun) return;
+    this.#reportLoss();
+    log.warn('history-lost', 'routers held what this cluster does not have; a new timeline began', {
+      routers: witnesses.slice(0, 10).map(({ id }) => id),
+      epoch: timeline.epoch,
     });
+    // Readers of events treat this like a restore: positions begin anew.
+    events.cluster('model.restored', { message });
   }
 
-  #tell(witnesses: readonly Claim[], held: Position, epoch: number): void {
-    const { alarms, events, log } = this.#options;
-    const [first] = witnesses;
-    if (first === undefined) return;
-    const others = witnesses.length === 1 ? '' : ` and ${witnesses.length - 1} more`;
-    const message = `router ${first.id}${others} held changes up to ${formatPosition(first.position)} that this cluster, which stood at ${formatPosition(held)}, does not have: it was started from older copies, or created again. A new timeline began (epoch ${epoch}), and all routers reload the model`;
+  /** The record is replicated, and ends with its timeline. One from a clock that was far ahead does not count. */
+  #recentLoss(): string | undefined {
+    const loss = this.#options.model.meta()?.lostHistory;
+    const isRecent = loss !== undefined && Math.abs(this.#options.clock.now() - loss.at) < lossRememberedMs;
+    return isRecent ? loss.message : undefined;
+  }
+
+  #reportLoss(): void {
+    const { alarms } = this.#options;
+    const message = this.#recentLoss();
+    if (message === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {
       code: alarm,
       severity: 'warning',
@@ -159,19 +205,34 @@ export class LostHistory {
       remedy:
         'The routers need nothing more. If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
     });
-    log.warn('history-lost', 'routers held what this cluster does not have; a new timeline began', {
-      routers: witnesses.slice(0, 10).map(({ id }) => id),
-      epoch,
-    });
-    // Readers of events treat this like a restore: positions begin anew.
-    events.cluster('model.restored', { message });
   }
 }
 
-/** Whether this history never reached the position: it is beyond the end, or in another history that is not older. */
-export function isBeyond(claimed: Position, held: Position): boolean {
-  const { timeline } = held;
-  if (claimed.timeline.epoch < timeline.epoch || claimed.timeline.epoch - timeline.epoch > epochStepMax) return false;
-  if (claimed.timeline.epoch > timeline.epoch || claimed.timeline.id !== timeline.id) return true;
-  return claimed.indexType === held.indexType && claimed.index > held.index;
+/**
+ * The routers that prove that the cluster went back in time; none if the evidence is too weak. It takes two routers that hold
+ * lost changes of the present timeline, or one together with a majority of voters on copied directories (`isCopied`). A later
+ * timeline counts only with such copies, because it may belong to a recovered survivor that is merely silent.
+ */
+export function witnessesOfLoss(evidence: {
+  readonly clusterId: string;
+  readonly isCopied: boolean;
+  readonly objections: readonly Objection[];
+  readonly differing: readonly Claim[];
+}): readonly Witness[] {
+  const { clusterId, isCopied, objections, differing } = evidence;
+  const ofTimeline = [
+    ...objections.filter(({ reason }) => reason === 'ahead'),
+    ...differing.filter(({ isInherited }) => isInherited),
+  ];
+  if (!isCopied) return ofTimeline.length >= 2 ? ofTimeline : [];
+  return [
+    ...ofTimeline,
+    ...objections.filter((each) => each.reason === 'other-timeline' && each.clusterId === clusterId),
+  ];
+}
+
+function lossInWords(witnesses: readonly Witness[], held: Position, epoch: number): string {
+  const routers = routersInWords(witnesses.map(({ id }) => id));
+  const claimed = formatPosition(witnesses[0]?.position ?? held);
+  return `${routers} held changes up to ${claimed} that this cluster, which stood at ${formatPosition(held)}, does not have: it was started from older copies. A new timeline began (epoch ${epoch}), and all routers reload the model`;
 }

@@ -179,8 +179,15 @@ export const logCodes = {
   'history-lost': {
     level: 'warn',
     meaning:
-      'Routers held changes that this cluster does not have, because its controllers were started from older copies or created again. A new timeline began, and all routers reload the model.',
+      'Routers held changes that this cluster does not have, because its controllers were started from older copies. A new timeline began, and all routers reload the model.',
     remedy: 'If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
+  },
+  'router-differs': {
+    level: 'warn',
+    meaning:
+      'A router holds other entities than the cluster had at the same position. It was told to reload the model.',
+    remedy:
+      "None if it happens once. Otherwise check whether the router's program changes the entities that it is given.",
   },
   'late-join-refused': {
     level: 'warn',

@@ -27,6 +27,7 @@ import type { EventPublisher } from '../publish/events.js';
 import { progressViews } from '../publish/status.js';
 import { endpointsOf, type RouterService } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
+import { adoptRouters, gatherAdoption } from './adoption-actions.js';
 import { OperationLog } from './log.js';
 import { createModeActions, type ModeSources } from './mode-actions.js';
 import { createRestoreActions } from './restore-actions.js';
@@ -207,6 +208,7 @@ export function createActions(sources: WorkflowSources): Actions {
           .find(isUnderWay) ?? null,
       probe: answer,
       mode: workflow.needs === 'mode' ? await modes.gather() : null,
+      adoption: workflow.needs === 'adoption' ? gatherAdoption(sources) : null,
       restore: parameters.workflow === 'restore' ? await restores.gather(parameters) : null,
       routers: (routers?.routers() ?? [])
         .filter(({ online }) => online)
@@ -219,6 +221,7 @@ export function createActions(sources: WorkflowSources): Actions {
     gather,
     ...restores.actions,
     ...modes.actions,
+    adoptRouters: (given) => adoptRouters(sources, given),
     now: () => clock.now(),
     sleep: (durationMs, signal) =>
       new Promise<void>((resolve) => {

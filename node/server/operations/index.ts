@@ -80,8 +80,9 @@ export class OperationService {
 
   /** @throws QuorateError `standalone` */
   #checkMode(parameters: WorkflowParameters): void {
-    const isAboutMode = workflowOf(parameters).needs === 'mode';
-    if (this.#options.replica.status() === null && !isAboutMode) throw new QuorateError('standalone');
+    const { needs } = workflowOf(parameters);
+    const worksAlone = needs === 'mode' || needs === 'adoption';
+    if (this.#options.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
   }
 
   stop(): void {

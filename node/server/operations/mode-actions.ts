@@ -46,6 +46,11 @@ export function createModeActions(sources: WorkflowSources, mode: ModeSources): 
     return held;
   }
 
+  function routersOfOtherClusters(): readonly string[] {
+    const objections = sources.routers()?.objections() ?? [];
+    return objections.flatMap(({ id, reason }) => (reason === 'other-cluster' ? [id] : []));
+  }
+
   async function gather(): Promise<ModeFacts> {
     const { bavail, bsize } = statfsSync(sources.backupDirectory);
     const { lastChangeIndex } = meta();
@@ -73,7 +78,7 @@ export function createModeActions(sources: WorkflowSources, mode: ModeSources): 
         return mode.change(modeChange(meta(), to, nodeId, createTimeline(before), storage.raft.hardState().term));
       },
       routersArrived: async (except) => ({
-        ...(await arrival.look(except)),
+        ...(await arrival.look([...except, ...routersOfOtherClusters()])),
         heardAll: mode.routersHeardForMs() >= mode.routerHeartbeatMs * heartbeatsToHearAll,
       }),
     },

@@ -13,6 +13,7 @@ import { membersOf } from '../../raft/index.js';
 import type { Actions, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
 import type { WorkflowSources } from './actions.js';
+import { succeed } from './adoption-actions.js';
 
 const askTimeoutMs = 3_000;
 
@@ -86,15 +87,17 @@ export function createRestoreActions(
 
   async function proposeRestore(given: Parameters<Actions['proposeRestore']>[0]): Promise<void> {
     const { sha256 } = given.file;
-    const before = [meta().position, restoreFiles.manifestOf(sha256)?.meta.position].filter(
-      (position): position is Position => position !== undefined,
-    );
+    const file = restoreFiles.manifestOf(sha256)?.meta;
+    const before = [meta().position, file?.position].filter((position): position is Position => position !== undefined);
     const timeline = createTimeline(
       before.map((position) => position.timeline),
       () => given.timelineId,
     );
     const { outcome } = await propose({ type: 'model.restore', operation: given.operation, sha256, timeline });
     if (outcome.type !== 'restored') throw refusalOf(outcome);
+    // Only now, or the routers of the file's cluster could take the model that it replaces. If this entry is lost, they keep
+    // their own, and an alarm asks for an adoption.
+    if (file !== undefined) await succeed(sources, [file.clusterId]);
   }
 
   return {

@@ -10,12 +10,13 @@ import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { overloaded, type RouterMessages } from './messages.js';
+import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedModel } from './shared-model.js';
 import { Throttle } from './throttle.js';
 
 export interface RouterAnswersOptions
-  extends Pick<RouterServiceOptions, 'subjects' | 'nodeId' | 'model' | 'log' | 'sharedModelLimits'> {
+  extends Pick<RouterServiceOptions, 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'> {
   readonly messages: RouterMessages;
   readonly counters: OwnCounters;
   readonly now: () => number;
@@ -117,8 +118,18 @@ export class RouterAnswers {
 
   async #syncAnswer(message: Msg): Promise<Uint8Array> {
     this.#messages.checkLimit(message);
-    const { router, want } = validate(syncRequestSchema, parseJson(message), 'invalid-request', 'the request');
+    const { router, clusterId, want } = validate(
+      syncRequestSchema,
+      parseJson(message),
+      'invalid-request',
+      'the request',
+    );
     this.#messages.checkSender(message, router);
+    // Events name no cluster id, so one of a higher epoch makes the routers of any cluster of this name ask for the model.
+    if (isOtherCluster(clusterId, this.#options.endpoints()))
+      throw new QuorateError('timeline-conflict', `the router follows another cluster (cluster id ${clusterId})`, {
+        remedy: 'Start that cluster again, or make its routers follow this one: `quorate routers adopt`.',
+      });
     const disabled = refusalByModel(router, this.#options.model);
     if (disabled !== null) {
       this.#options.counters.refused += 1;

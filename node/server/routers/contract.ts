@@ -7,6 +7,7 @@ import type { EndpointList, ModelReport, RouterView } from '../../../messaging/s
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
+import type { Objection } from './objections.js';
 import type { Claim, RouterStates, Standing } from './presence.js';
 import type { SharedModelOptions } from './shared-model.js';
 
@@ -82,6 +83,10 @@ export interface RouterService {
   routers(after?: string, limit?: number): readonly RouterView[];
   /** Positions of the online routers. */
   positions(): Iterable<Claim>;
+  /** Routers that keep a model which this cluster does not have. True only on a member that has applied all committed entries. */
+  objections(): readonly Objection[];
+  /** Tells a router to fetch the whole model again. Routers before 0.3.0 ignore this. */
+  reload(router: string): void;
   /** For the status of this controller. */
   presence(): { readonly online: number; readonly known: number };
   counters(): RouterServiceCounters;

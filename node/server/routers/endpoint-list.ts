@@ -9,6 +9,8 @@ import type { Configuration } from '../../raft/types.js';
 export interface EndpointSource {
   readonly cluster: string;
   readonly clusterId: string;
+  /** See `EndpointList.succeeds`. Default: none. */
+  readonly succeeds?: readonly string[];
   /** Position at which the configuration was committed. */
   readonly position: Position;
   /** Members of the *committed* configuration. */
@@ -30,6 +32,7 @@ export function makeEndpointList(source: EndpointSource): EndpointList | null {
     v: protocolVersion,
     cluster: source.cluster,
     clusterId: source.clusterId,
+    succeeds: [...(source.succeeds ?? [])],
     position: source.position,
     controllers: [first, ...rest],
   };
@@ -56,9 +59,10 @@ export function endpointsOf(
         store.records('member').map((record) => record.value),
       );
       const isMember = members.some((member) => member.id === nodeId);
+      const succeeds = store.records('predecessor').map((record) => record.key);
       kept = {
         key,
-        list: isMember ? makeEndpointList({ cluster, clusterId: meta.clusterId, position, members }) : null,
+        list: isMember ? makeEndpointList({ cluster, clusterId: meta.clusterId, succeeds, position, members }) : null,
       };
     }
     return kept.list;

@@ -9,5 +9,6 @@ export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-l
 export { knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
+export { isBeyond, type Objection } from './objections.js';
 export type { Claim, RouterStates } from './presence.js';
 export { createRouterService } from './service.js';

@@ -11,6 +11,7 @@ import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
 import type { Heartbeat, HelloRequest, ModelReport, RouterView } from '../../../messaging/schemas/router.js';
 import type { KnownRouter } from './known.js';
+import type { Holding } from './objections.js';
 
 export interface PresenceOptions {
   readonly heartbeatMs: number;
@@ -47,6 +48,8 @@ interface Seen {
   /** The first position that this controller heard from the router. */
   first?: Position | null;
   endpoints: Position | null;
+  clusterId: string | null;
+  entities: number | null;
   refused: WireError | null;
   left: boolean;
   counters: Readonly<Record<string, number>>;
@@ -72,6 +75,9 @@ interface Seen {
 
 /** Routers vary the interval of their heartbeats by a tenth. */
 const overdueHeartbeats = 1.3;
+
+/** A router without a session sends only hellos, older ones at intervals of up to 15 s. */
+const holdingKnownMs = 20_000;
 
 /** Messages that prove that a process is alive; a single one may have been under way when the process ended. */
 const heardToLive = 2;
@@ -148,6 +154,9 @@ export class Presence {
       incarnation: hello.incarnation,
       version: hello.version,
       position: hello.position,
+      endpoints: hello.endpoints === undefined ? seen.endpoints : hello.endpoints,
+      clusterId: hello.clusterId ?? null,
+      entities: hello.entities ?? null,
       indexTypes: hello.indexTypes,
       refused,
       left: false,
@@ -213,6 +222,8 @@ export class Presence {
       scope: heartbeat.scope ?? 'whole',
       position: heartbeat.position,
       endpoints: heartbeat.endpoints,
+      clusterId: heartbeat.clusterId ?? null,
+      entities: heartbeat.entities ?? null,
       counters: heartbeat.counters,
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
       report: heartbeat.report ?? seen.report,
@@ -315,6 +326,12 @@ export class Presence {
     }
   }
 
+  /** What the routers hold that were heard lately, and are neither refused nor stopped. */
+  *holdings(nowMs: number): Generator<Holding> {
+    for (const seen of this.#routers.values())
+      if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
+  }
+
   /**
    * Routers with ids after `after`, in the order of their ids, at most `limit`, so that a list of ten thousand can be read
    * in pages.
@@ -370,6 +387,8 @@ export class Presence {
       scope: 'whole',
       position: null,
       endpoints: null,
+      clusterId: null,
+      entities: null,
       refused: null,
       left: false,
       counters: {},

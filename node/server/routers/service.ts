@@ -25,6 +25,7 @@ import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOp
 import { type HelloFacts, namesOthers, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { RouterMessages } from './messages.js';
+import { type Objection, objectionOf } from './objections.js';
 import { type Claim, Presence, type RouterStates, type Standing } from './presence.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
@@ -100,6 +101,16 @@ class NatsRouterService implements RouterService {
 
   positions(): Iterable<Claim> {
     return this.#presence.positions();
+  }
+
+  objections(): readonly Objection[] {
+    const [held, own] = [this.#options.model.position(), this.#options.endpoints()];
+    if (held === null) return [];
+    return [...this.#presence.holdings(this.#now())].flatMap((holding) => objectionOf(holding, own, held) ?? []);
+  }
+
+  reload(router: string): void {
+    this.#tell(router, { v: protocolVersion, what: 'reload' });
   }
 
   presence(): { readonly online: number; readonly known: number } {

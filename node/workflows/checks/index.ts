@@ -1,4 +1,5 @@
 /** All checks by subject. Each workflow lists the checks that it uses. */
+export * as adoption from './adoption.js';
 export * as candidate from './candidate.js';
 export type { Check, Subject } from './check.js';
 export * as cluster from './cluster.js';

@@ -47,7 +47,9 @@ export const fileOfThisCluster: Check = {
   remedy: 'Check that this is the right file.',
   answer: withFile((file, facts) => {
     if (file.clusterId !== facts.clusterId)
-      return warn(`it was written by another cluster: ${file.cluster} (cluster id ${file.clusterId})`);
+      return warn(
+        `it was written by another cluster: ${file.cluster} (cluster id ${file.clusterId}); the routers of that cluster will follow this one`,
+      );
     const { timeline } = file.position;
     const other = facts.heard
       .flatMap(({ status }) => (status.clusterId === facts.clusterId ? (status.position?.timeline ?? []) : []))

@@ -1,0 +1,90 @@
+/**
+ * Deals with routers that do not hold the cluster's model, where that begins no timeline (see `lost-history.ts`). A router
+ * with other contents at a position of this history is reloaded alone. A router that holds what this history never had keeps
+ * it, because it may be the last copy, and an alarm names the command that decides.
+ */
+import { formatPosition } from '../../../messaging/position.js';
+import { formatCount } from '../../../messaging/text/words.js';
+import type { Log } from '../log/index.js';
+import type { Alarms } from '../publish/alarms.js';
+import type { Objection, RouterService } from '../routers/index.js';
+
+export interface DivergedRoutersOptions {
+  readonly log: Pick<Log, 'warn'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly routers: () => Pick<RouterService, 'reload'> | undefined;
+}
+
+const reloadEveryMs = 60_000;
+/** A router that still differs this long after its first reload has not taken the model. */
+const reloadTakesMs = 15_000;
+
+export class DivergedRouters {
+  readonly #options: DivergedRoutersOptions;
+  readonly #reloads = new Map<string, { readonly firstAtMs: number; readonly lastAtMs: number }>();
+
+  constructor(options: DivergedRoutersOptions) {
+    this.#options = options;
+  }
+
+  /** Returns whether a reload is under way, whose result has to be compared. */
+  reload(differing: readonly string[], nowMs: number): boolean {
+    const { routers, log, alarms } = this.#options;
+    const still = new Set(differing);
+    for (const id of this.#reloads.keys()) if (!still.has(id)) this.#reloads.delete(id);
+    for (const id of differing) {
+      const before = this.#reloads.get(id);
+      if (before !== undefined && nowMs - before.lastAtMs < reloadEveryMs) continue;
+      if (before === undefined)
+        log.warn('router-differs', 'a router holds other entities, and is reloaded', { router: id });
+      this.#reloads.set(id, { firstAtMs: before?.firstAtMs ?? nowMs, lastAtMs: nowMs });
+      routers()?.reload(id);
+    }
+    const stuck = [...this.#reloads].flatMap(([id, { firstAtMs }]) => (nowMs - firstAtMs >= reloadTakesMs ? [id] : []));
+    if (stuck.length === 0) alarms.clear('router-differs');
+    else
+      alarms.raise('router-differs', {
+        code: 'router-differs',
+        severity: 'warning',
+        message: `${routersInWords(stuck)} ${stuck.length === 1 ? 'holds' : 'hold'} other entities than the cluster, and did not reload`,
+        remedy: 'Restart the routers that `quorate routers --offline` lists. Routers before 0.3.0 cannot be reloaded.',
+      });
+    return [...this.#reloads.values()].some(({ lastAtMs }) => nowMs - lastAtMs < reloadTakesMs);
+  }
+
+  report(objections: readonly Objection[]): void {
+    const { alarms } = this.#options;
+    const [first] = objections;
+    if (first === undefined) return alarms.clear('routers-not-following');
+    const named = routersInWords(objections.map(({ id }) => id));
+    alarms.raise('routers-not-following', {
+      code: 'routers-not-following',
+      severity: 'warning',
+      message: `${named} ${objections.length === 1 ? 'does' : 'do'} not follow this cluster: ${first.id} ${heldInWords(first)}`,
+      remedy:
+        'If that data still exists, start its controllers or restore its newest backup (`quorate restore FILE`). To make the routers give up their model instead: `quorate routers adopt`.',
+    });
+  }
+
+  /** The next leader raises its own alarms. */
+  stop(): void {
+    this.reload([], 0);
+    this.report([]);
+  }
+}
+
+/** `router edge-1 and 2 more` */
+export function routersInWords([first, ...others]: readonly string[]): string {
+  return others.length === 0 ? `router ${first}` : `router ${first} and ${formatCount(others.length)} more`;
+}
+
+function heldInWords({ reason, clusterId, position }: Objection): string {
+  switch (reason) {
+    case 'other-cluster':
+      return `belongs to another cluster of this name (cluster id ${clusterId})`;
+    case 'other-timeline':
+      return `is on the timeline ${position.timeline.id} (epoch ${position.timeline.epoch}), which this cluster does not have`;
+    case 'ahead':
+      return `holds changes up to ${formatPosition(position)}, which this cluster does not have`;
+  }
+}

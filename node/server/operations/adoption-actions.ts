@@ -1,0 +1,54 @@
+/** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { propose, refusalOf } from '../../cluster/callers/requests.js';
+import type { Replica } from '../../cluster/replica.js';
+import { createTimelineUnasked } from '../../cluster/start/timeline.js';
+import type { Storage } from '../../storage/index.js';
+import type { Actions } from '../../workflows/actions.js';
+import type { AdoptionFacts } from '../../workflows/facts.js';
+import type { RouterService } from '../routers/index.js';
+
+interface Sources {
+  readonly storage: Pick<Storage, 'model'>;
+  readonly replica: Replica;
+  routers(): RouterService | undefined;
+}
+
+export function gatherAdoption({ storage, routers }: Sources): AdoptionFacts {
+  return {
+    entities: Object.values(storage.model.countsByKind()).reduce((sum, each) => sum + each, 0),
+    routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities }) => ({
+      id,
+      otherClusterId: reason === 'other-cluster' ? clusterId : null,
+      epoch: position.timeline.epoch,
+      entities,
+    })),
+  };
+}
+
+export async function adoptRouters(sources: Sources, given: Parameters<Actions['adoptRouters']>[0]): Promise<void> {
+  const { storage, replica } = sources;
+  await succeed(sources, given.clusterIds);
+  const epoch = Math.max(given.epoch, storage.model.meta()?.position.timeline.epoch ?? 0);
+  // Routers that are away may be on a later timeline than any that is heard.
+  const timeline = createTimelineUnasked([{ id: '', epoch }], () => given.timelineId);
+  if (storage.model.meta()?.position.timeline.id === timeline.id) return;
+  const { outcome } = await propose(
+    replica,
+    isRaised(sources, 'lasting-journal')
+      ? { type: 'timeline.continue', timeline, lostHistory: null }
+      : { type: 'timeline.begin', timeline },
+  );
+  if (outcome.type !== 'timeline') throw refusalOf(outcome);
+}
+
+/** Lets the routers of these clusters follow this one, as soon as its epoch is higher than theirs. */
+export async function succeed(sources: Sources, clusterIds: readonly string[]): Promise<void> {
+  const others = clusterIds.filter((id) => id !== sources.storage.model.meta()?.clusterId);
+  if (others.length > 0 && isRaised(sources, 'router-adoption'))
+    await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });
+}
+
+function isRaised({ storage }: Sources, gate: FeatureGate): boolean {
+  return storage.model.record('gate', gate) !== undefined;
+}

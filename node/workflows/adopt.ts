@@ -1,0 +1,74 @@
+/**
+ * Adoption: routers that hold a model which this cluster does not have give it up and follow this cluster. The cluster names
+ * their cluster ids as its predecessors, and begins a timeline above theirs. Its own model does not change.
+ */
+import { toQuorateError } from '../../messaging/errors.js';
+import { formatPosition } from '../../messaging/position.js';
+import { adoption, cluster } from './checks/index.js';
+import type { ParametersOf, Step, Workflow } from './definition.js';
+import { impactNow } from './impact.js';
+import { routersArrived } from './steps/mode.js';
+import { hasSwitched, timelineIdOf } from './steps/timeline.js';
+import { failed, isPassing, waitUntil } from './steps/waits.js';
+
+/** Time limit for committing the entries. Without a quorum, the outcome stays unknown. */
+export const commitMaxMs = 120_000;
+/** Bound of the parameters. Routers of further clusters need another adoption. */
+const clusterIdsMax = 128;
+
+const adoptRouters: Step = {
+  name: 'adopt-routers',
+  title: () => "Begin a timeline above the routers' own",
+  noReturn: {
+    because: 'routers may already have given up their model',
+    instead: 'Wait until the operation ends. To bring back the earlier entities, restore a backup of them.',
+  },
+  run: async (work) => {
+    const { actions, parameters } = work;
+    if (parameters.workflow !== 'adopt') throw new Error(`${parameters.workflow} adopts no routers`);
+    const { clusterIds, epoch } = parameters;
+    await waitUntil(work, {
+      forMs: commitMaxMs,
+      until: async () => {
+        try {
+          if (!hasSwitched(work)) await actions.adoptRouters({ clusterIds, epoch, timelineId: timelineIdOf(work) });
+          return true;
+        } catch (error) {
+          if (!hasSwitched(work) && !isPassing(error)) throw error;
+          return `committing the entry: ${toQuorateError(error).message}`;
+        }
+      },
+      otherwise: (last) => failed(`the entry was not committed within ${commitMaxMs / 1_000} s: ${last}`),
+    });
+    return `it continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
+  },
+};
+
+export const adopt: Workflow<ParametersOf<'adopt'>> = {
+  name: 'adopt',
+  summary: 'Makes routers that hold the model of another cluster or timeline give it up, and follow this cluster.',
+  example: { workflow: 'adopt', clusterIds: [], epoch: 0 },
+  title: () => 'adopt the routers that do not follow',
+  outcome: () => 'The routers follow this cluster',
+  controller: () => null,
+  chooseTarget: ({ cluster: name }) => name,
+  needs: 'adoption',
+  settle: (given, facts) => {
+    const routers = facts.adoption?.routers ?? [];
+    const clusterIds = new Set(routers.flatMap(({ otherClusterId }) => otherClusterId ?? []));
+    const epoch = routers.reduce((highest, each) => Math.max(highest, each.epoch), 0);
+    return { ...given, clusterIds: [...clusterIds].sort().slice(0, clusterIdsMax), epoch };
+  },
+  impact: (_parameters, facts) => impactNow(facts),
+  checks: [
+    cluster.leaderCommittedInTerm,
+    cluster.quorumHealthy,
+    cluster.noOperationRunning,
+    cluster.oneCluster,
+    cluster.oneTimeline,
+    adoption.adoptionUnderstood,
+    adoption.whatRoutersLose,
+  ],
+  steps: [adoptRouters],
+  verifications: [routersArrived],
+};

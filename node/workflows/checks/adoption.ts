@@ -1,0 +1,46 @@
+/** Checks before routers give up their model for this cluster's. */
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { formatCount, listed, plural } from '../../../messaging/text/words.js';
+import { type Check, fail, ok, warn } from './check.js';
+
+const adoptionGate: FeatureGate = 'router-adoption';
+const namedMax = 3;
+
+export const adoptionUnderstood: Check = {
+  name: 'adoption-understood',
+  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  answer: ({ gates, adoption }) => {
+    if (gates.some(({ gate }) => gate === adoptionGate)) return ok('all members support it; the journal is kept');
+    const missing = `the feature ${adoptionGate} is not enabled yet`;
+    return adoption?.routers.some(({ otherClusterId }) => otherClusterId !== null) === true
+      ? fail(`${missing}: not all members are known to support it`)
+      : warn(`${missing}, so the journal is cleared: earlier changes cannot be undone`);
+  },
+};
+
+export const whatRoutersLose: Check = {
+  name: 'what-routers-lose',
+  remedy: 'To keep those entities, start their controllers again, or first restore a backup: `quorate restore FILE`.',
+  answer: ({ adoption }) => {
+    const routers = adoption?.routers ?? [];
+    if (routers.length === 0)
+      return fail(
+        'no router is heard that holds another model',
+        'Start the routers, and run this when `quorate status` names them.',
+      );
+    const ids = routers.slice(0, namedMax).map(({ id }) => id);
+    if (routers.length > namedMax) ids.push(`${formatCount(routers.length - namedMax)} more`);
+    if (routers.every(({ entities }) => entities === 0))
+      return ok(`nothing is lost: the model of ${listed(ids)} is empty`);
+    const counts = routers.flatMap(({ entities }) => entities ?? []);
+    const most = counts.reduce((highest, count) => Math.max(highest, count), 0);
+    const isExact = counts.length === routers.length && counts.every((count) => count === most);
+    const held =
+      counts.length === 0 ? 'an unknown number of entities' : `${isExact ? '' : 'at most '}${plural(most, 'entity')}`;
+    const unknown = routers.length - counts.length;
+    const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'older router')} may hold more` : '';
+    return warn(
+      `${listed(ids)} will give up ${held} for the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Routers that are away follow when they return`,
+    );
+  },
+};
