@@ -112,11 +112,11 @@ export const errorTable = {
   ),
   removed: entry(
     'The controller was removed from the cluster.',
-    'Stop it, make it blank with `quorate reset --data-dir DIR`, and join it under a new id.',
+    'Stop it, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   'id-used': entry(
-    'The id belonged to a removed member. Removed ids are never used again.',
-    'Give the controller a new id.',
+    'The id belonged to a removed member.',
+    'Join a blank controller under it with `quorate members join ID`, or give the controller a new id.',
   ),
   stopping: entry('The controller is stopping.', 'Send the request to another controller.', true),
   paused: entry(
@@ -158,7 +158,7 @@ export const errorTable = {
   ),
   'undecodable-command': entry(
     'The log contains a command that cannot be decoded. The controller stopped instead of skipping it.',
-    'Report the error. To continue without this member, remove it with `quorate members remove ID`, make it blank with `quorate reset --data-dir DIR`, and join it under a new id.',
+    'Report the error. To continue without this member, remove it with `quorate members remove ID`, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   'gate-closed': entry(
     'This feature is not enabled yet, because a member runs an older version.',
@@ -199,7 +199,7 @@ export const errorTable = {
   ),
   damaged: entry(
     'The data directory is damaged.',
-    'Find the damage with `quorate doctor --data-dir DIR`. Then remove the member with `quorate members remove ID`, make the directory blank with `quorate reset --data-dir DIR`, and join it under a new id.',
+    'Find the damage with `quorate doctor --data-dir DIR`. Then remove the member with `quorate members remove ID`, make the directory blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   'newer-schema': entry(
     'The data directory was written by a newer version.',
@@ -271,7 +271,7 @@ export const errorTable = {
   ),
   'models-differ': entry(
     'Members have different models at the same position.',
-    'Find out which model is right with `quorate model list KIND`. Then replace the members with the wrong one: `quorate members remove ID`, then `quorate reset --data-dir DIR`, and join under a new id.',
+    'Find out which model is right with `quorate model list KIND`. Then replace the members with the wrong one: `quorate members remove ID`, then `quorate reset --data-dir DIR`, and join it again.',
   ),
   // routers
   'hello-refused': entry('The controllers do not accept this router.', 'Read the reason in the message.'),

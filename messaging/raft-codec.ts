@@ -7,10 +7,13 @@
  * change, so that an older member can still report whose message it refuses. Sender and receiver are tokens of the subject, which
  * NATS permissions bind, and are not repeated here. A malformed message decodes to a reason, never to an exception.
  *
- * Rules for later versions: a new field goes to the end of its kind, has a type that may be absent, and is ignored by older
+ * If the id of the sender or of the receiver was readmitted after a removal, `generation, toGeneration` follow the fields.
+ *
+ * Rules for later versions: a new field goes to the end of its kind (after the generations), has a type that may be absent, and is ignored by older
  * members. A new kind goes to the end of the table, needs the new version, and is sent only to members that have it.
  */
 import { Decoder, Encoder } from '@msgpack/msgpack';
+import { featureGates } from './feature-gates.js';
 import type { Timeline } from './position.js';
 import { agreeVersion, supportedVersions, type VersionRange } from './protocol.js';
 
@@ -24,7 +27,12 @@ export type WireEntry =
   | { readonly type: 'empty'; readonly term: number; readonly index: number };
 
 export interface WireConfChange {
-  readonly changes: readonly { readonly type: 'addVoter' | 'addLearner' | 'remove' | 'update'; readonly id: string }[];
+  readonly changes: readonly {
+    readonly type: 'addVoter' | 'addLearner' | 'remove' | 'update';
+    readonly id: string;
+    /** With `addLearner`: the id belonged to a removed member, and returns in its next generation. */
+    readonly readmit?: true;
+  }[];
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit' | 'leave-joint';
   readonly context?: Uint8Array;
 }
@@ -32,6 +40,7 @@ export interface WireConfChange {
 /** A member's earlier promises: `KnownPast` of the Raft core. */
 interface WirePast {
   readonly id: string;
+  readonly generation?: number | undefined;
   readonly life: number;
   readonly before: number;
   readonly term: number;
@@ -159,6 +168,8 @@ export type RaftWireMessage = {
     readonly from: string;
     readonly to: string;
     readonly term: number;
+    readonly generation?: number;
+    readonly toGeneration?: number;
   } & FieldsOf<(typeof raftLayouts)[K]>;
 }[RaftMessageKind];
 
@@ -201,8 +212,10 @@ const decoder = new Decoder({
 /** `message.from` and `message.to` travel in the subject. */
 export function encodeRaftMessage(envelope: RaftEnvelope): Uint8Array {
   const { message, protocol } = envelope;
+  const { generation = 0, toGeneration = 0 } = message;
   const values: unknown[] = [
-    raftMessagesNeed,
+    // An old directory of the receiver's id may run a version that would take the message for itself.
+    toGeneration > 0 ? featureGates['id-reuse'].since : raftMessagesNeed,
     protocol.min,
     protocol.max,
     envelope.clusterId,
@@ -214,6 +227,7 @@ export function encodeRaftMessage(envelope: RaftEnvelope): Uint8Array {
   for (const [name, type] of raftLayouts[message.type] as Layout) {
     values.push(pack(type, (message as unknown as Record<string, unknown>)[name]));
   }
+  if (generation + toGeneration > 0) values.push(generation, toGeneration);
   return encoder.encode(values);
 }
 
@@ -250,6 +264,8 @@ export function decodeRaftMessage(
     message[name] = field;
     place += 1;
   }
+  const [generation, toGeneration] = [values[place], values[place + 1]] as unknown[];
+  if (isCount(generation) && isCount(toGeneration)) Object.assign(message, { generation, toGeneration });
   return { protocol, clusterId, incarnation, logTimeline, message: message as unknown as RaftWireMessage };
 }
 
@@ -277,6 +293,8 @@ type Malformed = typeof malformed;
 
 const entryNumbers = { empty: 0, normal: 1, configuration: 2 } as const;
 const changeTypes = ['addVoter', 'addLearner', 'remove', 'update'] as const;
+/** A number of its own, so that an older version cannot mistake a readmission for a plain `addLearner`. */
+const readmitNumber = 4;
 const transitions = ['auto', 'joint-implicit', 'joint-explicit', 'leave-joint'] as const;
 
 function pack(type: FieldType, value: unknown): unknown {
@@ -352,14 +370,23 @@ function unpackList<T>(value: unknown, unpackItem: (item: unknown) => T | Malfor
   return items;
 }
 
-function packPast({ id, life, before, term, index, isSilent }: WirePast): unknown {
+function packPast({ id, generation = 0, life, before, term, index, isSilent }: WirePast): unknown {
+  if (generation > 0) return [id, life, before, term, index, isSilent === true, generation];
   return isSilent ? [id, life, before, term, index, true] : [id, life, before, term, index];
 }
 
 function unpackPast(value: unknown): WirePast | Malformed {
-  const [id, life, before, term, index, isSilent] = Array.isArray(value) ? (value as unknown[]) : [];
+  const [id, life, before, term, index, isSilent, generation] = Array.isArray(value) ? (value as unknown[]) : [];
   return typeof id === 'string' && isCount(life) && isCount(before) && isCount(term) && isCount(index)
-    ? { id, life, before, term, index, ...(isSilent === true && { isSilent }) }
+    ? {
+        id,
+        life,
+        before,
+        term,
+        index,
+        ...(isSilent === true && { isSilent }),
+        ...(isCount(generation) && { generation }),
+      }
     : malformed;
 }
 
@@ -394,7 +421,10 @@ function unpackEntry(value: unknown): WireEntry | Malformed {
 }
 
 function packConfChange(change: WireConfChange): unknown {
-  const changes = change.changes.map((each) => [changeTypes.indexOf(each.type), each.id]);
+  const changes = change.changes.map((each) => [
+    each.readmit ? readmitNumber : changeTypes.indexOf(each.type),
+    each.id,
+  ]);
   return [transitions.indexOf(change.transition), changes, change.context ?? null];
 }
 
@@ -402,9 +432,10 @@ function unpackConfChange(value: unknown): WireConfChange | Malformed {
   if (!Array.isArray(value)) return malformed;
   const [transitionNumber, packed, context] = value as unknown[];
   const transition = isCount(transitionNumber) ? transitions[transitionNumber] : undefined;
-  const changes = unpackList(packed, (item) => {
+  const changes = unpackList<WireConfChange['changes'][number]>(packed, (item) => {
     if (!Array.isArray(item)) return malformed;
     const [typeNumber, id] = item as unknown[];
+    if (typeNumber === readmitNumber && typeof id === 'string') return { type: 'addLearner', id, readmit: true };
     const type = isCount(typeNumber) ? changeTypes[typeNumber] : undefined;
     return type === undefined || typeof id !== 'string' ? malformed : { type, id };
   });

@@ -3,6 +3,7 @@
 #   kubectl create secret generic quorate --from-file=quorate-auth/nats/ca.pem --from-file=quorate-auth/seeds
 #   kubectl apply -f deploy/kubernetes/controllers.yaml
 # All pods have the same command: those that are there first begin the cluster, in any order.
+# A pod that was removed, or left behind by a recovery, needs an empty volume and `quorate members join quorate-N`.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

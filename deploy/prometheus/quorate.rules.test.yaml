@@ -219,7 +219,7 @@ tests:
             exp_annotations:
               summary: Members of cluster c hold models of different timelines
               description: After a restore, a recovery or a migration every member takes the new timeline within seconds; one has not for five minutes.
-              remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined under a new id.
+              remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined again.
       - eval_time: 12m
         alertname: QuorateTimelinesDiffer
         exp_alerts: []

@@ -90,7 +90,7 @@ groups:
         annotations:
           summary: Members of cluster {{ $labels.cluster }} hold models of different timelines
           description: After a restore, a recovery or a migration every member takes the new timeline within seconds; one has not for five minutes.
-          remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined under a new id.
+          remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined again.
 
       - alert: QuorateNotReady
         expr: quorate_ready == 0 unless on (cluster, node) quorate_state{state=~"blank|removed|stopping"} == 1

@@ -86,12 +86,27 @@ export function withoutSilent(facts: ClusterFacts): ClusterFacts {
   return { ...facts, nodes: new Map([...facts.nodes].filter(([, record]) => ageOf(facts, record) <= silentAfterMs)) };
 }
 
+type Directory = Pick<NodeStatus, 'clusterId' | 'generation' | 'state'>;
+
+/**
+ * Whether, of two controllers with one id, the first runs on a directory that was removed before the second joined. The state
+ * comes first, because generations start from an earlier count after a recovery or a restore.
+ */
+export function isOfEarlierDirectory(one: Directory, other: Directory): boolean {
+  const [generation, otherGeneration] = [one.generation ?? 0, other.generation ?? 0];
+  if (one.clusterId !== other.clusterId || generation + otherGeneration === 0 || other.state === 'removed')
+    return false;
+  return one.state === 'removed' || generation < otherGeneration;
+}
+
 /**
  * Whether a status was overtaken by the held one, and must be ignored. Once the held one is silent, any status counts: the
  * controller may have come back on an empty directory, with a lower incarnation.
  */
 export function isOvertaken(status: NodeStatus, held: HeardStatus, now: number): boolean {
   if (ageOf({ now }, held) > silentAfterMs) return false;
+  if (isOfEarlierDirectory(status, held.status)) return true;
+  if (isOfEarlierDirectory(held.status, status)) return false;
   const { incarnation, sequence } = held.status;
   return status.incarnation === incarnation ? status.sequence < sequence : status.incarnation < incarnation;
 }

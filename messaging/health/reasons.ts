@@ -73,8 +73,10 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
             row,
             'id-used',
             'info',
-            'is blank, and cannot join: its id belonged to a member that was removed.',
-            'Stop it, start it with a new --id, and join that one.',
+            'is blank, and is not joined automatically: its id belonged to a member that was removed.',
+            leader.record.status.gates.includes('id-reuse')
+              ? `Join it as a new member: :join ${row.id}`
+              : 'Upgrade all members, then join it. Or start it with a new --id, and join that one.',
           ),
         ];
       return [about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: :join ${row.id}`)];
@@ -87,7 +89,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
           'was removed from the cluster, but still runs.',
           leader === null
             ? 'Keep its data directory while there is no leader: it may have the newest data. `quorate recover --dry-run` compares.'
-            : 'Stop it, or reset its data directory and join it under a new id.',
+            : 'Stop it, or reset its data directory and join it again.',
         ),
       ];
     case 'damaged':
@@ -149,7 +151,7 @@ function insiderReasons(facts: ClusterFacts, row: MemberRow, leader: Leader | nu
         'damaged',
         'bad',
         'has a damaged data directory.',
-        `:remove ${row.id}, reset its data directory, and join it under a new id.`,
+        `:remove ${row.id}, reset its data directory, and join it again.`,
       ),
     );
   }
@@ -195,6 +197,15 @@ function contactReason(row: MemberRow, leader: Leader | null): Reason | null {
         );
   }
   if (progress === null) return null;
+  if (!progress.active && row.record?.status.state === 'removed') {
+    return about(
+      row,
+      'out-of-contact',
+      grave,
+      'runs on an old data directory, which was removed before this id joined again.',
+      'Stop it. Start it on the directory that joined, or on an empty one.',
+    );
+  }
   if (!progress.active) {
     return about(
       row,

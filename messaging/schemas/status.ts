@@ -10,7 +10,7 @@ export const configurationSchema = z.object({
   votersOutgoing: z.array(z.string()),
   learners: z.array(z.string()),
   learnersNext: z.array(z.string()),
-  /** Ids of the most recently removed members. An id is never used again. */
+  /** Ids of the most recently removed members. */
   removed: z.array(z.string()).optional(),
 });
 export type ConfigurationView = z.infer<typeof configurationSchema>;
@@ -107,6 +107,8 @@ export const nodeStatusSchema = z.object({
   name: z.string(),
   /** Increases at each start of this controller, which distinguishes a restart from a delayed message. */
   incarnation: z.int(),
+  /** How often the id had been joined again after a removal when this data directory joined; absent for 0. */
+  generation: z.int().min(1).optional(),
   version: z.string(),
   protocol: versionRangeSchema,
   /** NATS servers through which routers reach it. */

@@ -169,6 +169,7 @@ export class Member implements Replica {
     });
     this.core = new Raft({
       id: options.nodeId,
+      generation: options.identity().generation,
       log: storage.raft,
       hardState: storage.raft.hardState(),
       debt: storage.raft.debt() ?? undefined,

@@ -4,7 +4,7 @@
  * failed.
  */
 import type { Operation, Position, Timeline } from '../../messaging/index.js';
-import { initialConfiguration, membersOf, type NodeId } from '../raft/index.js';
+import { initialConfiguration, membersOf, type NodeId, withGeneration } from '../raft/index.js';
 import { invariant } from './invariant.js';
 import { expiredRows } from './journal.js';
 import { isUnderWay, putOperation } from './operations.js';
@@ -14,6 +14,8 @@ import { continueTimeline } from './timeline.js';
 export interface ModelRecovery {
   /** The only voter. */
   readonly nodeId: NodeId;
+  /** The generation of its directory, if its id was readmitted. */
+  readonly generation?: number | undefined;
   readonly timeline: Timeline;
   /** The new log begins here, after every entry of the old one. */
   readonly index: number;
@@ -28,20 +30,21 @@ export interface ModelRecovery {
 
 /** Changes the model in one transaction of the store. */
 export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelMeta {
-  const { nodeId, timeline, index, term, leftBehind, now, record } = recovery;
+  const { nodeId, generation = 0, timeline, index, term, leftBehind, now, record } = recovery;
   const before = store.meta();
   invariant(before !== undefined, 'there is no model to recover');
   invariant(index > before.position.index, 'a recovered log begins after the model');
   return store.transaction(() => {
     const former = [...before.configuration.removed, ...membersOf(before.configuration), ...leftBehind];
     const removed = [...new Set(former)].filter((id) => id !== nodeId).sort(byCodeUnit);
+    const { generations } = before.configuration;
     const meta = continueTimeline(before, {
       clusterId: before.clusterId,
       timeline,
       indexType: 'raft',
       index,
       term,
-      configuration: { ...initialConfiguration([nodeId]), removed },
+      configuration: withGeneration({ ...initialConfiguration([nodeId]), removed, generations }, nodeId, generation),
     });
     for (const { key } of store.records('member')) if (key !== nodeId) store.deleteRecord('member', key);
     for (const { key, value } of store.records('operation')) {

@@ -14,8 +14,9 @@ export type ChangeRefusal =
   | 'not-joint'
   /** There are no voters yet, so a joint configuration is impossible. */
   | 'no-voters'
-  /** The id belonged to a removed member, and ids are never used twice. */
+  /** The id belonged to a removed member, so it must be readmitted. */
   | 'id-was-removed'
+  | 'id-was-not-removed'
   | 'malformed-id';
 
 export type ChangeOutcome =
@@ -81,6 +82,30 @@ export function membersOf(configuration: Configuration): readonly NodeId[] {
   return sorted(new Set([...voters, ...votersOutgoing, ...learners]));
 }
 
+export function generationOf({ generations }: Configuration, id: NodeId): number {
+  return generations?.find((each) => each.id === id)?.generation ?? 0;
+}
+
+/** Whether the configuration shows that this generation of the id was removed. It knows nothing about later generations. */
+export function isRemoved(configuration: Configuration, id: NodeId, generation: number): boolean {
+  const configured = generationOf(configuration, id);
+  return generation < configured || (generation === configured && configuration.removed.includes(id));
+}
+
+/** The generation of a blank directory that takes this id: the next one after a removal, otherwise the present one. */
+export function generationToJoin(configuration: Configuration, id: NodeId): number {
+  return generationOf(configuration, id) + (configuration.removed.includes(id) ? 1 : 0);
+}
+
+/** The configuration with this generation of the id. Without any readmission it has no list, as in earlier versions. */
+export function withGeneration(configuration: Configuration, id: NodeId, generation: number): Configuration {
+  const { generations: before = [], ...rest } = configuration;
+  const generations = [...before.filter((each) => each.id !== id), { id, generation }]
+    .filter((each) => each.generation > 0)
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  return generations.length === 0 ? rest : { ...rest, generations };
+}
+
 /** The configuration after this entry has been applied. */
 export function applyConfChange(configuration: Configuration, change: ConfChange): ChangeOutcome {
   switch (change.transition) {
@@ -143,7 +168,7 @@ interface Draft {
   readonly votersOutgoing: Set<NodeId>;
   readonly learners: Set<NodeId>;
   readonly learnersNext: Set<NodeId>;
-  readonly removed: ReadonlySet<NodeId>;
+  readonly removed: Set<NodeId>;
 }
 
 function draftOf(configuration: Configuration): Draft {
@@ -157,8 +182,10 @@ function draftOf(configuration: Configuration): Draft {
 }
 
 function applyAll(draft: Draft, changes: readonly MembershipChange[]): ChangeOutcome | undefined {
-  for (const { type, id } of changes) {
+  for (const { type, id, readmit } of changes) {
     if (!isNodeId(id)) return { ok: false, reason: 'malformed-id', id };
+    if (readmit && type === 'addLearner' && !draft.removed.delete(id))
+      return { ok: false, reason: 'id-was-not-removed', id };
     const adds = type === 'addVoter' || type === 'addLearner';
     if (adds && draft.removed.has(id)) return { ok: false, reason: 'id-was-removed', id };
     applyOne(draft, type, id);
@@ -192,14 +219,19 @@ function applyOne(draft: Draft, type: MembershipChange['type'], id: NodeId): voi
 function finish(draft: Draft, before: Configuration, autoLeave: boolean): Configuration {
   const stays = (id: NodeId) => draft.voters.has(id) || draft.votersOutgoing.has(id) || draft.learners.has(id);
   const gone = membersOf(before).filter((id) => !stays(id));
-  return {
+  // An id that the same change takes out again has not returned.
+  const returned = before.removed.filter(stays);
+  const removed = [...before.removed.filter((id) => !stays(id)), ...gone];
+  const after: Configuration = {
     voters: sorted(draft.voters),
     votersOutgoing: sorted(draft.votersOutgoing),
     learners: sorted(draft.learners),
     learnersNext: sorted(draft.learnersNext),
     autoLeave,
-    removed: gone.length === 0 ? before.removed : sorted(new Set([...before.removed, ...gone])),
+    removed: sorted(new Set(removed)),
+    ...(before.generations && { generations: before.generations }),
   };
+  return returned.reduce((next, id) => withGeneration(next, id, generationToJoin(before, id)), after);
 }
 
 function symmetricDifference(before: readonly NodeId[], after: ReadonlySet<NodeId>): number {

@@ -1,4 +1,5 @@
 /** Elections: pre-vote and vote (dissertation, sections 3.4, 4.2.3 and 9.6). */
+import { countsForQuorum } from './generations.js';
 import { askPasts, isLater, knowsItsPast, pastsOf } from './past.js';
 import { jointVote } from './quorum.js';
 import { beginTerm } from './replication.js';
@@ -182,7 +183,7 @@ export function handlePreVoteReply(s: MemberState, message: PreVoteReply): void 
   // An answer to an earlier campaign counts for nothing.
   if (message.granted && message.term !== s.term + 1) return;
   learnCommit(s, message);
-  if (!isCampaigning(s, 'preCandidate')) return;
+  if (!isCampaigning(s, 'preCandidate') || !countsForQuorum(s, message)) return;
   recordVote(s, message.from, message.granted);
   decidePreVote(s);
 }
@@ -190,7 +191,7 @@ export function handlePreVoteReply(s: MemberState, message: PreVoteReply): void 
 export function handleVoteReply(s: MemberState, message: VoteReply): void {
   if (s.role !== 'candidate') return;
   learnCommit(s, message);
-  if (!isCampaigning(s, 'candidate')) return;
+  if (!isCampaigning(s, 'candidate') || !countsForQuorum(s, message)) return;
   recordVote(s, message.from, message.granted);
   decideVote(s);
 }

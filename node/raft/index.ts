@@ -39,13 +39,17 @@ export {
   applyConfChange,
   bootstrapLog,
   emptyConfiguration,
+  generationOf,
+  generationToJoin,
   initialConfiguration,
   isJoint,
   isLearner,
   isNodeId,
+  isRemoved,
   isVoter,
   membersOf,
   votersOf,
+  withGeneration,
 } from './configuration.js';
 export { InvariantViolation } from './invariant.js';
 export { unknownDebt } from './past.js';

@@ -2,7 +2,8 @@
  * Changes of membership: how the leader proposes them, how every member applies them (dissertation, chapter 4), and how
  * removed members learn of their removal.
  */
-import { applyConfChange, isJoint } from './configuration.js';
+import { applyConfChange, isJoint, isRemoved } from './configuration.js';
+import { knownGeneration, noteConfiguredGenerations } from './generations.js';
 import { invariant } from './invariant.js';
 import { trackMembers } from './progress.js';
 import { fullDisks } from './proposals.js';
@@ -70,6 +71,7 @@ function applyChange(s: MemberState, entry: Extract<Entry, { type: 'configuratio
 export function adoptConfiguration(s: MemberState, configuration: MemberState['configuration'], index: Index): void {
   const knewOfRemoval = s.removed;
   s.configuration = configuration;
+  noteConfiguredGenerations(s);
   if (s.removed && !knewOfRemoval) s.outbox.removed = { by: s.id, index };
   const lead = s.lead;
   if (!lead) return;
@@ -117,15 +119,24 @@ function leaveJointIfDue(s: MemberState): void {
  * not more often than a leader sends heartbeats.
  */
 export function answerRemoved(s: MemberState, message: Message): boolean {
-  const { from } = message;
-  if (!s.configuration.removed.includes(from)) return false;
+  const { from, generation = 0 } = message;
+  if (generation >= knownGeneration(s, from) && !isRemoved(s.configuration, from, generation)) return false;
   const toldAt = s.toldAt.get(from);
   const recently = toldAt !== undefined && s.now - toldAt < s.limits.heartbeatTicks;
   // Without this, two removed members would keep telling each other.
   if (recently || message.type === 'removed') return true;
   s.toldAt.set(from, s.now);
-  s.send({ type: 'removed', to: from, index: s.log.applied });
+  // A later generation receives the messages for this id too, and must not take this one for itself.
+  const addressed = knownGeneration(s, from) > 0 ? { toGeneration: generation } : undefined;
+  s.send({ type: 'removed', to: from, index: s.log.applied, ...addressed });
   return true;
+}
+
+/** Whether the message is for another generation of this id. A later one proves that this member was removed. */
+export function isForOtherGeneration(s: MemberState, { from, toGeneration = 0 }: Message): boolean {
+  // A blank member holds nothing that could be removed, and may yet be invited in that generation.
+  if (toGeneration > s.generation && s.configuration.voters.length > 0) handleRemoved(s, from, s.log.applied);
+  return toGeneration !== s.generation;
 }
 
 /** Another member has applied the removal of this one, although the log here may end before that entry. */

@@ -9,7 +9,8 @@
  *   forgotten votes can no longer elect a leader.
  * - Without a leader, all other members report the ends of their logs. The most up-to-date one covers the lost entries.
  */
-import { isVoter, membersOf } from './configuration.js';
+import { isRemoved, isVoter, membersOf } from './configuration.js';
+import { knownGeneration, noteGeneration } from './generations.js';
 import type { Progress } from './progress.js';
 import { isLater, promiseOf, unknownDebt } from './promises.js';
 import type { MemberState } from './state.js';
@@ -46,7 +47,9 @@ function remember(s: MemberState, past: KnownPast): void {
   const isNews = life !== known.life || before !== known.before || isSilent !== known.isSilent || isLater(past, known);
   if (!isNews && s.pasts.has(past.id)) return;
   const { term, index } = isLater(past, known) ? past : known;
-  s.pasts.set(past.id, { id: past.id, life, before, term, index, ...(isSilent && { isSilent }) });
+  // The known record supplies the id and its generation.
+  const { isSilent: _, ...whose } = known;
+  s.pasts.set(past.id, { ...whose, life, before, term, index, ...(isSilent && { isSilent }) });
   s.pastsChanged = true;
 }
 
@@ -81,6 +84,10 @@ export function hearPasts(s: MemberState, message: Message): void {
   if (type !== 'heartbeat' && type !== 'preVote' && type !== 'preVoteReply' && type !== 'vote') return;
   s.heardPasts.add(from);
   for (const past of message.pasts ?? []) {
+    const { id, generation = 0 } = past;
+    noteGeneration(s, id, generation);
+    // The lives and promises of another generation say nothing about this one.
+    if (generation !== (id === s.id ? s.generation : knownGeneration(s, id))) continue;
     if (past.id === s.id) compareWithOwn(s, past);
     else remember(s, past);
   }
@@ -145,9 +152,10 @@ function missingEnds(s: MemberState): readonly NodeId[] {
  * empty after a start. A member is left out only when its removal is applied here: a removed leader may have committed
  * entries after its removal, with this member's acknowledgement and by the old configuration.
  */
-function othersHeardOf({ id: own, configuration, pasts }: MemberState): readonly NodeId[] {
+function othersHeardOf(s: MemberState): readonly NodeId[] {
+  const { id: own, configuration, pasts } = s;
   const members = new Set([...membersOf(configuration), ...pasts.keys()]);
-  return [...members].filter((id) => id !== own && !configuration.removed.includes(id));
+  return [...members].filter((id) => id !== own && !isRemoved(configuration, id, knownGeneration(s, id)));
 }
 
 function nameDebt(s: MemberState, debt: LogDebt): void {
@@ -171,8 +179,9 @@ export function pastsOf(s: MemberState): { readonly pasts?: readonly KnownPast[]
   if (life === undefined) return {};
   // Empty records are sent too, so that a member with an older configuration learns of all members.
   const pasts = othersHeardOf(s).map((id) => s.pasts.get(id) ?? nothingOf(id));
-  if (lead !== undefined) pasts.push({ id: s.id, life, before: 0, ...standing });
-  if (askedAgainIn > 0) pasts.push({ id: s.id, life, before: 0, ...standing, isSilent: true });
+  const own = { id: s.id, ...(s.generation > 0 && { generation: s.generation }), life, before: 0, ...standing };
+  if (lead !== undefined) pasts.push(own);
+  if (askedAgainIn > 0) pasts.push({ ...own, isSilent: true });
   return { pasts };
 }
 

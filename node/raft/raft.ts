@@ -12,7 +12,14 @@ import {
   tickElection,
 } from './elections.js';
 import { followLeader, handleAppend, handleHeartbeat, handleSnapshotOffer, installSnapshot } from './following.js';
-import { answerRemoved, applyChangesUpTo, handleRemoved, proposeConfChange } from './membership.js';
+import { countsForQuorum, noteGeneration } from './generations.js';
+import {
+  answerRemoved,
+  applyChangesUpTo,
+  handleRemoved,
+  isForOtherGeneration,
+  proposeConfChange,
+} from './membership.js';
 import { isWellFormed } from './messages.js';
 import { askPasts, awaitedEnds, hearPasts, noteSpeaker, takePasts } from './past.js';
 import { handlePropose, handleProposeReply, propose } from './proposals.js';
@@ -85,7 +92,9 @@ export class Raft implements RaftCore {
   step(message: Message): void {
     const s = this.#state;
     if (message.to !== s.id || message.from === s.id || !isWellFormed(message)) return;
-    if (!noteSpeaker(s, message) || answerRemoved(s, message)) return;
+    if (isForOtherGeneration(s, message)) return;
+    noteGeneration(s, message.from, message.generation ?? 0);
+    if (answerRemoved(s, message) || !noteSpeaker(s, message)) return;
     hearPasts(s, message);
     switch (message.type) {
       // These messages carry no claim about the term: the sender may lag, so its term must not change ours.
@@ -358,10 +367,10 @@ export class Raft implements RaftCore {
         handleSnapshotOffer(s, message);
         return;
       case 'appendReply':
-        if (s.lead) handleAppendReply(s, s.lead, message);
+        if (s.lead && countsForQuorum(s, message)) handleAppendReply(s, s.lead, message);
         return;
       case 'heartbeatReply':
-        if (!s.lead) return;
+        if (!s.lead || !countsForQuorum(s, message)) return;
         handleHeartbeatReply(s, s.lead, message);
         confirmReads(s, s.lead);
         return;

@@ -2,8 +2,9 @@
  * The state of one member, and the changes between its roles (figure 4 of the dissertation's chapter 3). State of a leader
  * lives in `LeaderState`, which begins and ends with leadership, so that nothing of an earlier term remains.
  */
-import { isVoter, votersOf } from './configuration.js';
+import { generationOf, isRemoved, isVoter, votersOf } from './configuration.js';
 import { Forwarded } from './forwarded.js';
+import { addressedGeneration, noteConfiguredGenerations } from './generations.js';
 import { invariant } from './invariant.js';
 import { RaftLog } from './log.js';
 import { type ProgressMap, trackMembers } from './progress.js';
@@ -112,6 +113,7 @@ export function emptyOutbox(): Outbox {
 
 export class MemberState {
   readonly id: NodeId;
+  readonly generation: number;
   readonly limits: RaftLimits;
   readonly random: () => number;
   readonly log: RaftLog;
@@ -179,6 +181,7 @@ export class MemberState {
 
   constructor(options: RaftOptions) {
     this.id = options.id;
+    this.generation = options.generation ?? 0;
     this.limits = { ...defaultLimits, ...options.limits };
     checkLimits(this.limits);
     this.random = options.random;
@@ -193,6 +196,7 @@ export class MemberState {
     this.pasts = new Map(options.pasts?.map((past) => [past.id, past]));
     const own = this.pasts.get(this.id);
     this.pasts.delete(this.id);
+    noteConfiguredGenerations(this);
     this.continues = own?.life ?? options.life?.continues ?? 0;
     const lost = this.debt === undefined || isUnknown(this.debt) ? 0 : this.debt.index;
     // The record holds the first promise of each term; the log holds the acknowledgements after it.
@@ -208,7 +212,7 @@ export class MemberState {
   }
 
   get removed(): boolean {
-    return this.toldRemoved || this.configuration.removed.includes(this.id);
+    return this.toldRemoved || isRemoved(this.configuration, this.id, this.generation);
   }
 
   get hasRoom(): boolean {
@@ -222,6 +226,8 @@ export class MemberState {
   get electable(): boolean {
     return (
       isVoter(this.configuration, this.id) &&
+      // While the log is replayed, the id may still stand for an earlier generation.
+      generationOf(this.configuration, this.id) === this.generation &&
       !this.removed &&
       this.writable.log &&
       this.debt === undefined &&
@@ -261,7 +267,10 @@ export class MemberState {
 
   send(outgoing: Outgoing): void {
     const life = this.life === undefined ? undefined : { life: this.life };
-    const message: Message = { term: this.term, from: this.id, ...life, ...outgoing };
+    const { generation } = this;
+    const toGeneration = outgoing.toGeneration ?? addressedGeneration(this, outgoing);
+    const generations = generation + toGeneration === 0 ? undefined : { generation, toGeneration };
+    const message: Message = { term: this.term, from: this.id, ...life, ...generations, ...outgoing };
     const promised = promiseOf(message);
     if (promised !== undefined) this.promise(promised);
     if (promises(message)) this.outbox.messagesAfterPersist.push(message);

@@ -3,7 +3,7 @@
  * them on a wire or a disk without knowing the algorithm.
  */
 
-/** Id of a member: 1 to 64 characters of `[A-Za-z0-9_-]`. An id is never used for a second machine, not even after removal. */
+/** Id of a member: 1 to 64 characters of `[A-Za-z0-9_-]`. After a removal it may return in a new generation. */
 export type NodeId = string;
 /** A term: a safe integer, 0 before the first election. */
 export type Term = number;
@@ -74,8 +74,10 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
   /** The leader leaves the joint configuration by itself as soon as entering it has been applied. */
   readonly autoLeave: boolean;
-  /** Ids of former members; they may never be added again. */
+  /** Ids of former members; only a change with `readmit` adds one of them again. */
   readonly removed: readonly NodeId[];
+  /** How often each id was readmitted, sorted by id; other ids have generation 0. See `generations.ts`. */
+  readonly generations?: readonly { readonly id: NodeId; readonly generation: number }[] | undefined;
 }
 
 export type MembershipChangeType = 'addVoter' | 'addLearner' | 'remove' | 'update';
@@ -84,6 +86,8 @@ export type MembershipChangeType = 'addVoter' | 'addLearner' | 'remove' | 'updat
 export interface MembershipChange {
   readonly type: MembershipChangeType;
   readonly id: NodeId;
+  /** With `addLearner`: the id belonged to a removed member, and returns in its next generation. */
+  readonly readmit?: true;
 }
 
 /**
@@ -104,6 +108,8 @@ export interface ConfChange {
 /** The last known promises of a member: its newest life that has sent a message, and the term and log index it promised last. */
 export interface KnownPast {
   readonly id: NodeId;
+  /** The generation of the id that this record is about; absent for 0. */
+  readonly generation?: number | undefined;
   /** The number of a life, which rises with each start of the member. */
   readonly life: number;
   /** The newest life before `life` that has promised something; 0 if none is known. */
@@ -125,6 +131,9 @@ interface Envelope {
   readonly to: NodeId;
   /** Life of the sender; absent if lives are not counted. */
   readonly life?: number;
+  /** Generations of the sender and of the receiver; absent means 0. */
+  readonly generation?: number;
+  readonly toGeneration?: number;
   /** The sender's term. `preVote` and a granted `preVoteReply` carry the term that the candidate would begin instead. */
   readonly term: Term;
 }
@@ -472,6 +481,8 @@ export interface Writable {
 
 export interface RaftOptions {
   readonly id: NodeId;
+  /** The generation in which this directory joined; absent for 0. */
+  readonly generation?: number | undefined;
   readonly log: LogStore;
   /** The hard state stored last; absent on a first start. */
   readonly hardState?: HardState;

@@ -33,6 +33,8 @@ export interface Identity {
   readonly clusterName: string;
   readonly clusterId: string;
   readonly nodeId: NodeId;
+  /** How often the id had been readmitted when this directory joined; absent for 0. */
+  readonly generation?: number | undefined;
 }
 
 /** The last entry that the model contains and the log no longer does. The model holds the configuration at that point. */

@@ -41,10 +41,9 @@ export const prepareCandidate: Step = {
     return `${member.name} (version ${member.version}) is ready`;
   },
   undo: async (work) => {
-    // A former member learns of its removal from the other members, so there is nothing to release.
-    if (work.actions.configuration().removed.includes(work.target)) return `${work.target} was removed`;
+    // A candidate that has stored data ignores this, and learns of its removal from the other members.
     await work.actions.releaseCandidate(work.target);
-    return `${work.target} can join another cluster`;
+    return `${work.target} is no longer invited`;
   },
 };
 
@@ -60,7 +59,8 @@ export const addLearner: Step = {
     if (beyond !== undefined) {
       throw failed(`the cluster has enabled ${beyond.gate}, which ${work.target} does not support`);
     }
-    await changeMembership(work, [{ type: 'addLearner', id: work.target }], {
+    const wasRemoved = work.actions.configuration().removed.includes(work.target);
+    await changeMembership(work, [{ type: 'addLearner', id: work.target, ...(wasRemoved && { readmit: true }) }], {
       isThere: () => isMember(work),
       members: [member],
       what: `adding ${work.target}`,
@@ -76,7 +76,7 @@ export const addLearner: Step = {
       members: [],
       what: `removing ${target}`,
     });
-    return `${target} was removed again; reset it, and join it under a new id`;
+    return `${target} was removed again; reset it before you join it again`;
   },
 };
 

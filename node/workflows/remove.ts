@@ -1,4 +1,4 @@
-/** Removal of a member, for good: its id is never used again. A leader transfers leadership first. */
+/** Removal of a member: its data directory never serves again. A leader transfers leadership first. */
 import { membersOf } from '../raft/index.js';
 import type { Actions } from './actions.js';
 import { cluster, member } from './checks/index.js';
@@ -29,7 +29,7 @@ const removeMember: Step = {
   name: 'remove-member',
   title: (target) => `Remove ${target} from the configuration`,
   noReturn: {
-    because: 'the removal is being committed, and a removed id is never used again',
+    because: 'the removal is being committed, and a removed data directory never serves again',
     instead: 'Wait until the operation ends, then join another controller: `quorate members join ID`.',
   },
   run: async (work) => {
@@ -62,7 +62,7 @@ export const configurationWithoutIt: Verification = {
       },
       otherwise: failed,
     });
-    return 'it is no longer in the committed configuration, and its id is never used again';
+    return 'it is no longer in the committed configuration';
   },
 };
 
@@ -110,7 +110,7 @@ export async function untilItKnows(work: Work, target: string): Promise<string> 
     case 'knows':
       return 'it knows';
     case 'blank':
-      return 'it is blank: it has lost its directory, and can join under a new id';
+      return 'it is blank: it has lost its directory, and can be joined again';
     case 'damaged':
       return 'it is damaged, and out of service';
     case 'away':
@@ -121,7 +121,7 @@ export async function untilItKnows(work: Work, target: string): Promise<string> 
 
 export const remove: Workflow<ParametersOf<'remove'>> = {
   name: 'remove',
-  summary: 'Removes a member for good; a leader hands leadership over first.',
+  summary: 'Removes a member; a leader hands leadership over first.',
   example: { workflow: 'remove', node: 'ID' },
   title: ({ node }) => `remove ${node}`,
   outcome: ({ node }) => `${node} is removed`,

@@ -46,7 +46,7 @@ const exchange: Step = {
   name: 'exchange',
   title: (target, parameters) => `Replace ${target} with ${replaceOf(parameters).with} in one membership change`,
   noReturn: {
-    because: 'the replacement is being committed, and a removed id is never used again',
+    because: 'the replacement is being committed, and a removed data directory never serves again',
     instead: 'Wait until the operation ends, then replace the new member: `quorate members replace OLD NEW`.',
   },
   run: async (work) => {

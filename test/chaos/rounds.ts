@@ -156,7 +156,7 @@ function countOf({ operations }: History): RoundReport['operations'] {
   return { done: operations.length - refused - unknown, refused, unknown };
 }
 
-/** Starts a candidate under a new id, because the id of a former learner is never used again. */
+/** Starts a candidate under a new id. */
 async function startCandidate({ cluster, controllers, joiners }: World): Promise<string> {
   const id = `n${controllerCount + joiners.next()}`;
   await cluster.startBlank(id);

@@ -112,7 +112,7 @@ const membersSchema = z.object({
   ),
   /** Controllers that can be joined. */
   blank: z.array(z.string()),
-  /** Ids of removed members, which may not be used again. */
+  /** Ids of removed members that have not joined again. */
   removed: z.array(z.string()),
 });
 

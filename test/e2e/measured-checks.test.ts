@@ -136,7 +136,7 @@ test.serial(
 );
 
 test.serial(
-  'candidate-id-unused, target-reachable: a learner that is away is removed and learns of it, and its id is not joined again',
+  'candidate-id-unused, target-reachable: a learner that is away is removed and learns of it, and a join under its id is warned of',
   async (t) => {
     t.timeout(4 * patienceMs);
     await cluster.startBlank('gone');
@@ -156,7 +156,10 @@ test.serial(
     await cluster.waitUntil((all) => all.get('gone')?.state === 'removed', 'the learner to know it', patienceMs);
     await cluster.stop('gone');
     const again = await startCandidate(cluster, 'gone', {});
-    await isExactly(t, cluster, 'gone', { check: 'candidate-id-unused', says: /with the id gone was removed earlier/ });
+    const { findings } = await cluster.api.request('operation.plan', { workflow: 'join', node: 'gone' });
+    const reused = findings.find(({ check }) => check === 'candidate-id-unused');
+    t.is(reused?.outcome, 'warn');
+    t.regex(reused?.sentence ?? '', /with the id gone was removed earlier/);
     await again.kill();
   },
 );

@@ -159,7 +159,7 @@ test.serial(
 
     await cluster.run({ workflow: 'migrate' });
     const plan = await cluster.api.request('operation.plan', { workflow: 'join', node: 'n2' });
-    t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'fail');
+    t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'warn');
     await load.progress(10);
     await load.stop();
     await nothingLost(t, load);

@@ -1,4 +1,4 @@
-/** Advice for controllers whose id or directory cannot be used again, followed to its end: the cluster has three voters again. */
+/** Advice for controllers whose directory cannot be used again, followed to its end: the cluster has three voters again. */
 import { rmSync } from 'node:fs';
 import test from 'ava';
 import { callQuorate } from '../support/cli.js';
@@ -26,14 +26,12 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   await cluster.waitUntil((all) => all.has('n3'), 'n3 to be heard', 60_000);
   const removed = await run('members', 'remove', 'n3', '--yes', '--i-understand', 'n3');
   t.is(removed.code, 0, removed.stderr);
-  const refused = await run('members', 'join', 'n3', '--yes');
-  t.is(refused.code, 1);
-  t.regex(refused.stderr, /start it with a new --id, and join that id/);
   await cluster.stop('n3');
   rmSync(directoryOf('n3'), { recursive: true, force: true });
-  directories.set('n4', directoryOf('n3'));
-  await cluster.startBlank('n4');
-  t.is((await run('members', 'join', 'n4', '--yes')).code, 0);
+  await cluster.startBlank('n3');
+  const joined = await run('members', 'join', 'n3', '--yes');
+  t.is(joined.code, 0, joined.stderr);
+  t.regex(`${joined.stdout}${joined.stderr}`, /a member with the id n3 was removed earlier/);
 
   // A copy of n2's directory: under its id it is refused, and under another one as well, until it is made blank.
   const copy = copyOf(directoryOf('n2'));

@@ -145,6 +145,7 @@ const refusalWords: Record<ChangeRefusal, string> = {
   'not-joint': "can't leave a non-joint config",
   'no-voters': "can't make a zero-voter config joint",
   'id-was-removed': 'the id was removed',
+  'id-was-not-removed': 'the id was not removed',
   'malformed-id': 'malformed id',
 };
 

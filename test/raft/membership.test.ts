@@ -220,7 +220,7 @@ test('removing a slow voter lets what waited for it be committed', (t) => {
   t.deepEqual(cluster.values('a'), ['x'], 'a and b are a majority of a, b, c');
 });
 
-test('ids are never used twice', (t) => {
+test('a removed id is not added again by an ordinary change', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'remove', id: 'c' }]);
   t.like(cluster.change('a', [{ type: 'addLearner', id: 'c' }]), { ok: false, code: 'invalid-change' });

@@ -1,6 +1,7 @@
 /** A controller's reaction to the timelines that other controllers report. */
 import test from 'ava';
 import type { NodeStatus, Timeline } from '../../messaging/index.js';
+import { initialConfiguration } from '../../node/raft/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
 import { TimelineWatch } from '../../node/server/watch/timelines.js';
 import { nodeStatus } from '../workflows/world.js';
@@ -37,7 +38,7 @@ function watching(
     isLeader: () => change.leads ?? true,
     onLeftBehind: (by, timeline) => void leftBehind.push([by, timeline]),
     isLeftBehind: () => change.isLeftBehind ?? false,
-    isRemoved: (node) => node === 'gone',
+    configuration: () => ({ ...initialConfiguration(['n1']), removed: ['gone'] }),
     tell: (node) => void told.push(node),
   });
   const pass = (ms: number): void => {

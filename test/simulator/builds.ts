@@ -71,6 +71,7 @@ const survivedByThisBuild: ReadonlySet<string> = new Set([
   'empty disk',
   'hung lane',
   'recover',
+  'rejoin',
   'operation',
 ]);
 

@@ -29,6 +29,9 @@ export interface Violation {
 /** The checker's view of a running member. */
 export interface Watched {
   readonly id: NodeId;
+  readonly generation: number;
+  /** See `directoryOf`. */
+  readonly directory: string;
   readonly role: Role;
   readonly term: Term;
   readonly leader: NodeId | undefined;
@@ -40,6 +43,8 @@ export interface Watched {
 /** The checker's record of one member. */
 export interface Remembered {
   readonly id: NodeId;
+  readonly generation: number;
+  readonly directory: string;
   readonly disk: SimulatedDisk;
   role: Role;
   term: Term;
@@ -88,8 +93,12 @@ export class Checker {
   readonly #surroundings: CheckerSurroundings;
   readonly #coverage: Coverage;
   readonly #electionTimeoutTicks: number;
-  readonly records = new Map<NodeId, Remembered>();
+  /** By directory, as are the voters in all other records. */
+  readonly records = new Map<string, Remembered>();
   readonly leaders = new Map<Term, NodeId>();
+  readonly #leadingDirectories = new Map<Term, string>();
+  /** The entry that readmitted the id of each old directory. */
+  readonly #succeededAt = new Map<string, Index>();
   /** Votes that were ever on disk, by term. */
   readonly #votes = new Map<Term, Map<NodeId, readonly NodeId[]>>();
   /** Every entry that was ever on a disk, by term and index. */
@@ -143,17 +152,20 @@ export class Checker {
     return this.#epoch;
   }
 
-  started(id: NodeId, disk: SimulatedDisk, watched: Watched): void {
+  started(disk: SimulatedDisk, watched: Watched): void {
+    const { id, generation, directory } = watched;
     this.#restoredBeforeItDied(disk);
     const configuration = disk.model.meta()?.configuration;
-    this.records.set(id, {
+    this.records.set(directory, {
       id,
+      generation,
+      directory,
       disk,
       role: watched.role,
       term: watched.term,
       commit: watched.commit,
       configurations: configuration === undefined ? [] : [configuration],
-      verified: Math.min(this.records.get(id)?.verified ?? 0, disk.lastIndex),
+      verified: Math.min(this.records.get(directory)?.verified ?? 0, disk.lastIndex),
       told: disk.model.meta()?.position.index ?? 0,
       preVotes: new Map(),
       toldToCampaign: false,
@@ -163,7 +175,7 @@ export class Checker {
       leaderHeardAt: Number.NEGATIVE_INFINITY,
       leaderSince: 0,
       heardAt: new Map(),
-      lives: new Map(disk.pasts.map((past) => [past.id, past.life])),
+      lives: new Map(disk.pasts.map((past) => [directoryOf(past.id, past.generation), past.life])),
     });
   }
 
@@ -176,7 +188,7 @@ export class Checker {
   // ------------------------------------------------------------------------------------------------------- after each event
 
   observe(member: Watched): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined) return;
     const { role, term, commit } = member;
     if (commit !== record.commit) this.#committedTo(record, member);
@@ -227,7 +239,7 @@ export class Checker {
     }
     if (record.toldToCampaign) return count(this.#coverage, 'election: by transfer');
     const granted = record.preVotes.get(term) ?? new Set<NodeId>();
-    if (!this.#isQuorum(record, (voter) => voter === record.id || granted.has(voter)))
+    if (!this.#isQuorum(record, (voter) => voter === record.directory || granted.has(voter)))
       this.violate(
         'pre-vote',
         `${record.id} campaigns in term ${term} with pre-votes of ${[...granted].join(' ') || 'nobody'} only`,
@@ -236,9 +248,11 @@ export class Checker {
 
   #elected(record: Remembered, term: Term): void {
     const { id, disk } = record;
-    const other = this.leaders.get(term);
-    if (other !== undefined && other !== id)
-      this.violate('election safety', `${other} and ${id} both lead term ${term}`);
+    const other = this.#leadingDirectories.get(term);
+    if (other !== undefined && other !== record.directory)
+      this.violate('election safety', `${other} and ${record.directory} both lead term ${term}`);
+    if (record.generation > 0) count(this.#coverage, 'rejoin: the new directory leads');
+    this.#leadingDirectories.set(term, record.directory);
     this.leaders.set(term, id);
     const votes = this.#votes.get(term);
     if (!this.#isQuorum(record, (voter) => votes?.get(voter)?.includes(id) === true))
@@ -322,6 +336,7 @@ export class Checker {
     const record = this.records.get(id);
     const first = entries[0];
     if (first !== undefined) {
+      this.#checkNotSucceeded(id, entries);
       if (record !== undefined && first.index <= record.verified) record.verified = first.index - 1;
       let previousTerm = disk.termAt(first.index - 1) ?? -1;
       for (const entry of entries) {
@@ -341,6 +356,37 @@ export class Checker {
         );
       record.verified = index;
     }
+  }
+
+  /** No leader replicates to an old directory once its id is readmitted, although the messages for that id reach it. */
+  #checkNotSucceeded(directory: string, entries: readonly Entry[]): void {
+    const readmission = this.#succeededAt.get(directory) ?? Number.POSITIVE_INFINITY;
+    const stored = entries.find(({ index, term }) => index >= readmission && this.#committed[index]?.term === term);
+    if (stored !== undefined)
+      this.violate(
+        'old directory',
+        `${directory} stores entry ${stored.index}; its id was readmitted at ${readmission}`,
+      );
+  }
+
+  /** A directory that joined under a removed id must never take the removal of its predecessor for its own. */
+  believesRemoved(id: NodeId, generation: number): void {
+    const configuration = this.lastConfiguration;
+    if (
+      generation > 0 &&
+      configuration !== undefined &&
+      !isRemovedBy(configuration, { id, generation }) &&
+      !this.#hasCommittedChange()
+    )
+      this.violate('old directory', `${directoryOf(id, generation)} believes that it was removed, and it was not`);
+  }
+
+  /** Whether a change of membership is committed whose outcome no member has reported yet. */
+  #hasCommittedChange(): boolean {
+    const known = this.#configurations.at(-1)?.index ?? 0;
+    const isChange = ({ index, type }: Entry) =>
+      type === 'configuration' && index > known && index <= this.committedIndex;
+    return [...this.#written.values()].some(({ entry }) => isChange(entry));
   }
 
   /** If two logs have an entry of one index and term, they are the same up to there: by induction over the one before it. */
@@ -391,7 +437,7 @@ export class Checker {
   // --------------------------------------------------------------------------------------------------------------- messages
 
   sent(member: Watched, message: Message): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined) return;
     const { id } = record;
     switch (message.type) {
@@ -419,7 +465,8 @@ export class Checker {
         }
         return;
       case 'timeoutNow':
-        if (member.status().transferTarget === message.to) this.#checkTransfer(record, message.to);
+        if (member.status().transferTarget === message.to)
+          this.#checkTransfer(record, directoryOf(message.to, message.toGeneration));
         else count(this.#coverage, 'transfer: removed leader names a successor');
         return;
       case 'removed':
@@ -430,7 +477,7 @@ export class Checker {
   }
 
   /** The vote must be on disk, or else a later term, which rules out another vote in this one. */
-  #checkVote({ id, disk }: Remembered, term: Term, vote: NodeId): void {
+  #checkVote({ directory: id, disk }: Remembered, term: Term, vote: NodeId): void {
     if (disk.hardState.term > term) this.#noteVote(term, id, vote, disk);
     else if (this.#votes.get(term)?.get(id)?.includes(vote) !== true)
       this.violate('vote before it is durable', `${id} votes for ${vote} in term ${term}, and that is not on its disk`);
@@ -478,7 +525,7 @@ export class Checker {
         'acknowledged before it is durable',
         `${id} acknowledges entry ${index}, and its disk ends at ${disk.lastIndex}`,
       );
-    const leader = this.leaders.get(term);
+    const leader = this.#leadingDirectories.get(term);
     const leaderDisk = leader === undefined ? undefined : this.records.get(leader)?.disk;
     if (
       leaderDisk === undefined ||
@@ -496,39 +543,44 @@ export class Checker {
   }
 
   delivered(member: Watched, message: Message): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined) return;
+    if ((message.toGeneration ?? 0) !== record.generation) return;
+    const sender = directoryOf(message.from, message.generation);
     noteLives(record, message);
     switch (message.type) {
       case 'preVoteReply':
         if (!message.granted) return;
         if (!record.preVotes.has(message.term)) record.preVotes.set(message.term, new Set());
-        record.preVotes.get(message.term)?.add(message.from);
+        record.preVotes.get(message.term)?.add(sender);
         return;
       case 'timeoutNow':
         if (message.term >= member.term) record.toldToCampaign = true;
         return;
       case 'appendReply':
       case 'heartbeatReply':
-        record.heardAt.set(message.from, record.ticks);
+        record.heardAt.set(sender, record.ticks);
         return;
       default:
     }
   }
 
   /** Called after `delivered`: notes that the member has just heard its leader. */
-  followed(member: Watched, { type, from, term, life = 0 }: Message): void {
+  followed(member: Watched, message: Message): void {
+    const { type, from, term, life = 0, generation = 0, toGeneration = 0 } = message;
     if (type !== 'append' && type !== 'heartbeat' && type !== 'snapshot') return;
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined || member.leader !== from || member.term !== term) return;
-    if (life < (record.lives.get(from) ?? 0)) return;
+    if (toGeneration !== record.generation || life < (record.lives.get(directoryOf(from, generation)) ?? 0)) return;
+    // The member may have heard of a later generation, and does not listen to this one then.
+    if (record.lives.has(directoryOf(from, generation + 1))) return;
     // Whom the core knows to be removed it does not listen to, also where that snapshot is not on the disk yet.
-    if (!member.status().configuration.removed.includes(from)) record.leaderHeardAt = record.ticks;
+    if (!isRemovedBy(member.status().configuration, { id: from, generation })) record.leaderHeardAt = record.ticks;
   }
 
   /** Stickiness: a member that has just heard of its leader does not let a candidate raise its term. */
   isHeldOff(member: Watched, message: Message): boolean {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined || message.type !== 'vote' || message.transfer || message.term <= member.term)
       return false;
     if (member.role === 'leader') return true;
@@ -561,7 +613,7 @@ export class Checker {
 
   /** A leader without a quorum steps down (dissertation, section 6.2). */
   ticked(member: Watched): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined) return;
     record.ticks += 1;
     if (member.role === 'leader') this.#checkDecides(record);
@@ -569,7 +621,7 @@ export class Checker {
     if (record.ticks % 8 !== 0 || member.role !== 'leader' || record.role !== 'leader') return;
     const since = record.ticks - 3 * this.#electionTimeoutTicks - 4;
     if (record.leaderSince >= since) return;
-    if (!this.#isQuorum(record, (voter) => voter === record.id || (record.heardAt.get(voter) ?? 0) >= since)) {
+    if (!this.#isQuorum(record, (voter) => voter === record.directory || (record.heardAt.get(voter) ?? 0) >= since)) {
       this.violate(
         'check-quorum',
         `${record.id} still leads, and has not heard of a majority for three election timeouts`,
@@ -588,7 +640,7 @@ export class Checker {
   // ---------------------------------------------------------------------------------------------------------------- applied
 
   applied(member: Watched, entries: readonly AppliedEntry[]): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     for (const { outcome } of entries) {
       if (outcome.type !== 'configured' || record === undefined) continue;
       record.configurations.push(outcome.after);
@@ -693,7 +745,7 @@ export class Checker {
     this.#surroundings.restored(id);
   }
 
-  /** Chapter 4: one voter at a time, or a joint configuration; ids of removed members never come back. */
+  /** Chapter 4: one voter at a time, or a joint configuration; a removed id comes back only as a learner of its next generation. */
   #checkChange(index: Index, before: Configuration, after: Configuration): void {
     const last = this.#configurations.at(-1);
     if (last !== undefined && !isSameConfiguration(last.configuration, before))
@@ -708,10 +760,21 @@ export class Checker {
     const wasJoint = before.votersOutgoing.length > 0;
     const isJoint = after.votersOutgoing.length > 0;
     if (after.voters.length === 0) this.violate('membership', `nobody decides after entry ${index}`);
-    if (before.removed.some((id) => !after.removed.includes(id)))
+    const readmitted = before.removed.filter(
+      (id) => after.learners.includes(id) && generationIn(after, id) > generationIn(before, id),
+    );
+    for (const id of readmitted) {
+      this.#succeededAt.set(directoryOf(id, generationIn(before, id)), index);
+      count(this.#coverage, 'rejoin: readmitted');
+    }
+    if (before.generations?.some(({ id, generation }) => generationIn(after, id) < generation))
+      this.violate('membership', `a generation falls at ${index}`);
+    if (members.some((id) => before.removed.includes(id) && !readmitted.includes(id)))
+      this.violate('membership', `a removed id is a member again at ${index}`);
+    if (before.removed.some((id) => !after.removed.includes(id) && !readmitted.includes(id)))
       this.violate('membership', `a removed id is forgotten at ${index}`);
     if (members.some((id) => after.removed.includes(id)))
-      this.violate('membership', `a removed id is a member again at ${index}`);
+      this.violate('membership', `a member counts as removed at ${index}`);
     const gone = [...before.voters, ...before.votersOutgoing, ...before.learners].filter((id) => !members.includes(id));
     if (gone.some((id) => !after.removed.includes(id)))
       this.violate('membership', `who left at ${index} is not remembered as removed`);
@@ -750,7 +813,7 @@ export class Checker {
 
   /** Called by the proposer when a leader accepts a change of membership. */
   changeAccepted(member: Watched, appliedIndex: Index, lastIndexBefore: Index): void {
-    const record = this.records.get(member.id);
+    const record = this.records.get(member.directory);
     if (record === undefined) return;
     count(this.#coverage, 'membership: change accepted');
     if (this.#committed[member.commit]?.term !== member.term)
@@ -766,15 +829,38 @@ export class Checker {
 }
 
 function noteLives({ lives }: Remembered, message: Message): void {
-  const { from, life = 0 } = message;
+  const { life = 0 } = message;
+  const from = directoryOf(message.from, message.generation);
   const known = (id: NodeId): number => lives.get(id) ?? 0;
   if (life < known(from)) return;
   lives.set(from, life);
   const pasts = 'pasts' in message ? (message.pasts ?? []) : [];
-  for (const past of pasts) lives.set(past.id, Math.max(past.life, known(past.id)));
+  for (const past of pasts) {
+    const directory = directoryOf(past.id, past.generation);
+    lives.set(directory, Math.max(past.life, known(directory)));
+  }
 }
 
-function isQuorumOf({ voters, votersOutgoing }: Configuration, has: (voter: NodeId) => boolean): boolean {
+/** The name of one generation of an id. The checks treat each as a member of its own. */
+export function directoryOf(id: NodeId, generation = 0): string {
+  return generation === 0 ? id : `${id}#${generation}`;
+}
+
+export function generationIn({ generations = [] }: Configuration, id: NodeId): number {
+  return generations.find((each) => each.id === id)?.generation ?? 0;
+}
+
+export function isRemovedBy(
+  configuration: Configuration,
+  { id, generation }: Pick<Watched, 'id' | 'generation'>,
+): boolean {
+  const removedThrough = generationIn(configuration, id) - (configuration.removed.includes(id) ? 0 : 1);
+  return generation <= removedThrough;
+}
+
+function isQuorumOf(configuration: Configuration, hasDirectory: (voter: string) => boolean): boolean {
+  const { voters, votersOutgoing } = configuration;
+  const has = (id: NodeId): boolean => hasDirectory(directoryOf(id, generationIn(configuration, id)));
   return isMajority(voters, has) && (votersOutgoing.length === 0 || isMajority(votersOutgoing, has));
 }
 
@@ -800,6 +886,7 @@ export function isSameConfiguration(a: Configuration, b: Configuration): boolean
       isSameList(a.learners, b.learners) &&
       isSameList(a.learnersNext, b.learnersNext) &&
       isSameList(a.removed, b.removed) &&
+      JSON.stringify(a.generations) === JSON.stringify(b.generations) &&
       a.autoLeave === b.autoLeave)
   );
 }

@@ -23,7 +23,7 @@ import { doubtCopy, dropDamagedTail } from '../../node/storage/log/lost-past.js'
 import type { BackgroundSync, Identity, Storage } from '../../node/storage/types.js';
 import { type Random, seededRandom } from '../support/random.js';
 import { type Build, carried, olderBuild, thisBuild } from './builds.js';
-import type { Watched } from './checker.js';
+import { directoryOf, type Watched } from './checker.js';
 import { PowerLoss, SimulatedDisk, SimulatedStorage } from './disk.js';
 import type { Log } from './logs.js';
 import { clusterId, clusterName } from './names.js';
@@ -68,6 +68,9 @@ export type Standing = 'blank' | 'running' | 'recovering' | 'damaged' | 'left be
 
 export class SimulatedController {
   readonly id: NodeId;
+  readonly generation: number;
+  /** Its name for the checker, to which each generation of an id is another member. */
+  readonly directory: string;
   readonly place: number;
   readonly disk = new SimulatedDisk();
   readonly #world: World;
@@ -95,9 +98,11 @@ export class SimulatedController {
   /** Until then nothing gets to its disk. */
   stalledUntil = 0;
 
-  constructor(world: World, id: NodeId, place: number, seed: number) {
+  constructor(world: World, { id, generation }: { id: NodeId; generation: number }, place: number, seed: number) {
     this.#world = world;
     this.id = id;
+    this.generation = generation;
+    this.directory = directoryOf(id, generation);
     this.place = place;
     this.#random = seededRandom(seed);
     this.slowDisk = world.plan.slowDisk;
@@ -248,9 +253,9 @@ export class SimulatedController {
       powerOff: () => this.#powerOff(),
       persisted: (entries, hardState) => {
         if (this.#process?.number !== number) world.violate('simulator', `${this.id}: a process that is gone wrote`);
-        this.log.checker.persisted(this.id, this.disk, entries, hardState);
+        this.log.checker.persisted(this.directory, this.disk, entries, hardState);
       },
-      installed: (meta) => this.log.checker.installed(this.id, meta),
+      installed: (meta) => this.log.checker.installed(this.directory, meta),
       recovered: (meta, model, before) => world.recovered(this, meta, model, before),
       fired: (fault) => world.cover(`disk: ${fault}`),
       doubted: (what) => {
@@ -354,6 +359,8 @@ export class SimulatedController {
     const { core } = member;
     const watched: Watched = {
       id: this.id,
+      generation: this.generation,
+      directory: this.directory,
       get role() {
         return core.role;
       },
@@ -379,7 +386,7 @@ export class SimulatedController {
       this.life.operations = operationServiceOf(world, this, member, { storage, transport, clock, server, office });
     }
     this.standing = 'running';
-    this.log.checker.started(this.id, this.disk, watched);
+    this.log.checker.started(this.disk, watched);
     process.lostPast.watchDebt(member);
     member.start();
   }
@@ -413,7 +420,7 @@ export class SimulatedController {
     };
     const transfer = member.transferLeadership.bind(member);
     member.transferLeadership = (target) => {
-      checker.transferAsked(this.id);
+      checker.transferAsked(this.directory);
       return transfer(target);
     };
   }
@@ -572,6 +579,8 @@ export class SimulatedController {
     if (this.life?.number !== number || error instanceof PowerLoss) return;
     if (error instanceof QuorateError && error.code === 'damaged') return this.#meetDamage(error);
     if (error instanceof QuorateError && error.code === 'id-in-use') {
+      if (this.#isOnlyOutlivedByOtherGeneration())
+        this.#world.violate('old directory', `${this.directory} gives way to a life of another directory with its id`);
       this.#world.cover('past: gives way to a later life');
       this.crash('kill');
       return this.#world.restartLater(this, this.#random.between(1, 50));
@@ -589,9 +598,16 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
+  /** Without a disk that went back, no earlier process of this directory can have had a later life. */
+  #isOnlyOutlivedByOtherGeneration(): boolean {
+    const losesPast = this.#world.plan.actions.some(({ type }) => type === 'set back' || type === 'empty disk');
+    return !losesPast && this.#world.allWithId(this.id).length > 1;
+  }
+
   /** The member keeps running, because it may be the only one that knows that its removal is committed. */
   #onRemoved(): void {
     this.knowsRemoved = true;
+    this.#world.soon(() => this.log.checker.believesRemoved(this.id, this.generation));
     this.#world.cover('membership: knows that it is removed');
   }
 
@@ -600,7 +616,7 @@ export class SimulatedController {
   }
 
   #identity(): Identity {
-    return { clusterName, clusterId, nodeId: this.id };
+    return { clusterName, clusterId, nodeId: this.id, ...(this.generation > 0 && { generation: this.generation }) };
   }
 
   // ----------------------------------------------------------------------------------------------------------- time, turns
@@ -668,14 +684,13 @@ export class SimulatedController {
     if (this.life !== undefined) this.log.checker.sent(this.life.watched, message);
     if (this.isLeftBehind && message.type !== 'removed')
       world.violate('left behind', `${this.id} knows that recovery left its log behind, and sends ${message.type}`);
-    world.trace?.(() => `${this.id} -> ${message.to}  ${describeMessage(message)}`);
-    const target = world.byId.get(message.to);
-    if (target === undefined) return;
+    world.trace?.(() => `${this.directory} -> ${message.to}  ${describeMessage(message)}`);
     const { logTimeline, build } = this;
     const life = olderBuild === undefined ? 0 : (this.#process?.storage.raft.incarnation() ?? 0);
-    world.network.carry(this.place, target.place, message.type, () =>
-      target.#receive(carried(message, build, target.build, life), logTimeline),
-    );
+    for (const target of world.allWithId(message.to))
+      world.network.carry(this.place, target.place, message.type, () =>
+        target.#receive(carried(message, build, target.build, life), logTimeline),
+      );
   }
 
   #receive(message: Message, theirs: Timeline | null): void {
@@ -695,7 +710,11 @@ export class SimulatedController {
     const { life } = this;
     if (life === undefined) return;
     const { checker } = this.log;
-    this.#world.trace?.(() => `${this.id} <- ${message.from}  ${describeMessage(message)}`);
+    this.#world.trace?.(() => `${this.directory} <- ${message.from}  ${describeMessage(message)}`);
+    if ((message.toGeneration ?? 0) > this.generation)
+      this.#world.cover('rejoin: the old directory hears messages for the new one');
+    if ((message.generation ?? 0) < (this.#world.byId.get(message.from)?.generation ?? 0))
+      this.#world.cover('rejoin: the old directory is heard');
     const heldOff = checker.isHeldOff(life.watched, message);
     const { term } = life.watched;
     checker.delivered(life.watched, message);
@@ -752,11 +771,10 @@ export class SimulatedController {
           else resolve(answer);
         });
       const timer = world.queue.schedule(timeoutMs, () => settle(new QuorateError('timeout')));
-      const target = world.byId.get(to);
-      if (target === undefined) return;
-      world.network.carry(this.place, target.place, 'request', () =>
-        target.#answer({ from: this, verb, body, settle }),
-      );
+      for (const target of world.allWithId(to))
+        world.network.carry(this.place, target.place, 'request', () =>
+          target.#answer({ from: this, verb, body, settle }),
+        );
     });
   }
 

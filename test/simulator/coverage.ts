@@ -39,6 +39,7 @@ export const sections: readonly Section[] = [
         'recover, kill',
         'recover, power',
         'owe',
+        'rejoin',
       ],
       ...writeFaults.map((how) => `write fault, ${how}`),
       ...[
@@ -120,6 +121,14 @@ export const sections: readonly Section[] = [
       ...['joint, left automatically', 'joint, left explicitly', 'joint left'],
       ...['removed member told', 'knows that it is removed', 'refused, change-pending'],
     ].map((each) => `membership: ${each}`),
+  },
+  {
+    title: 'Ids that are joined again',
+    prefixes: ['rejoin: '],
+    expected: [
+      ...['readmitted', 'after a recovery', 'a second time', 'the old directory does not know of its removal'],
+      ...['the old directory is heard', 'the old directory hears messages for the new one', 'the new directory leads'],
+    ].map((each) => `rejoin: ${each}`),
   },
   {
     title: 'Paths of snapshots',

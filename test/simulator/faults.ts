@@ -2,12 +2,13 @@
 
 import { isLater, lastPromising } from '../../node/raft/past.js';
 import type { ConfChange, Configuration, MembershipChange, NodeId } from '../../node/raft/types.js';
-import { isSameConfiguration } from './checker.js';
+import { isRemovedBy, isSameConfiguration } from './checker.js';
 import { membershipContext, type SimulatedController } from './controller.js';
 import type { DiskImage } from './disk.js';
 import { Operations } from './operations.js';
 import type { Action, Filling, MembershipAction, Who } from './plan.js';
 import { Recoveries } from './recoveries.js';
+import { Rejoins } from './rejoins.js';
 import { Restores } from './restores.js';
 import type { World } from './world.js';
 
@@ -26,6 +27,7 @@ export class Faults {
   readonly restores: Restores;
   readonly recoveries: Recoveries;
   readonly operations: Operations;
+  readonly #rejoins: Rejoins;
   /** Functions that end the lasting faults. */
   readonly #undo = new Set<() => void>();
 
@@ -37,6 +39,12 @@ export class Faults {
       cut: (one, other, forMs) => this.#lasting(forMs, this.#cutBetween(one, other)),
       join: () => this.#changeMembership('add voter', 0),
       begun: () => this.restores.giveUp(),
+    });
+    this.#rejoins = new Rejoins(world, {
+      lasting: (forMs, undo) => this.#lasting(forMs, undo),
+      cutBetween: (one, other) => this.#cutBetween(one, other),
+      propose: (leader, change) => this.propose(leader, change),
+      isHealthy: () => !world.controllers.some(isSpoilt),
     });
   }
 
@@ -80,7 +88,7 @@ export class Faults {
     world.soon(() => {
       world.active = leader;
       leader.life?.member.transferLeadership(keeper.id);
-      world.checker.transferAsked(leader.id);
+      world.checker.transferAsked(leader.directory);
     });
     for (const at of overtakingWritesAt)
       world.queue.schedule(at * delayMs, () => {
@@ -155,6 +163,9 @@ export class Faults {
         return;
       case 'recover':
         this.recoveries.begin(action);
+        return;
+      case 'rejoin':
+        this.#rejoins.begin(action);
         return;
       case 'operation':
         this.operations.begin(action);
@@ -438,7 +449,7 @@ export class Faults {
       return false;
     if (!subject.isRunning || controllers.some(isSpoilt)) return false;
     return controllers.every((each) => {
-      if (configuration.removed.includes(each.id)) return true;
+      if (isRemovedBy(configuration, each)) return true;
       const { disk, member } = each;
       const meta = disk.model.meta();
       if (meta === undefined || !isSameConfiguration(meta.configuration, configuration)) return false;
@@ -518,13 +529,15 @@ export class Faults {
     });
   }
 
-  #allKnowBetter({ id }: SimulatedController, image: DiskImage): boolean {
+  #allKnowBetter({ id, generation }: SimulatedController, image: DiskImage): boolean {
     const { hardState, entries, point, pasts } = image;
     const continues = pasts.find((each) => each.id === id)?.life ?? image.incarnation;
     const end = { term: hardState.term, index: point.index + entries.length };
     const voters = this.#world.checker.lastConfiguration?.voters ?? [];
     return voters.every((voter) => {
-      const past = this.#world.byId.get(voter)?.disk.pasts.find((each) => each.id === id);
+      const past = this.#world.byId
+        .get(voter)
+        ?.disk.pasts.find((each) => each.id === id && (each.generation ?? 0) === generation);
       return voter === id || (past !== undefined && (lastPromising(past) > continues || isLater(past, end)));
     });
   }
@@ -546,7 +559,7 @@ export class Faults {
     if (leader === undefined || target === undefined) return;
     this.#world.active = leader;
     const refused = leader.life?.member.transferLeadership(target.id);
-    this.#world.checker.transferAsked(leader.id);
+    this.#world.checker.transferAsked(leader.directory);
     this.#world.cover(refused === null ? 'transfer: accepted' : 'transfer: refused');
   }
 

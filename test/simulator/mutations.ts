@@ -9,6 +9,8 @@
  * - A waiting proposal is settled without comparing terms. Its sender hears of the end of the leader's term before anything of
  *   the next term is applied.
  * - Committed entries are applied before they are on the member's own disk. The member stores a turn before it applies it.
+ * - A member counts the vote of a readmitted id for its old directory. Too few voters miss a committed readmission to form a
+ *   quorum with that one vote; `test/raft/generations.test.ts` holds the rule itself.
  */
 
 import type { World } from './core.js';
@@ -453,8 +455,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'removed id forgotten',
     file: raft('configuration'),
-    find: 'removed: gone.length === 0 ? before.removed : sorted(new Set([...before.removed, ...gone])),',
-    replace: 'removed: gone.length === 0 ? before.removed : sorted(new Set(gone)),',
+    find: 'removed: sorted(new Set(removed)),',
+    replace: 'removed: gone.length === 0 ? removed : sorted(new Set(gone)),',
     why: 'Who was removed before the last removal can come back.',
   },
   {
@@ -489,9 +491,44 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'removed member not told',
     file: raft('membership'),
-    find: "s.send({ type: 'removed', to: from, index: s.log.applied });",
+    find: "s.send({ type: 'removed', to: from, index: s.log.applied, ...addressed });",
     replace: '',
     why: 'A member that was removed while it was away never learns it.',
+  },
+
+  // ----------------------------------------------------------------------------------------------- ids that are joined again
+  {
+    name: 'rejoin: old directory follows the leader',
+    file: raft('raft'),
+    find: 'if (isForOtherGeneration(s, message))',
+    replace: 'if ((message.toGeneration ?? 0) < s.generation)',
+    why: 'The old directory takes the messages for its successor, and stores the log as if it were the member.',
+    profile: 'rejoins',
+  },
+  {
+    name: 'rejoin: old directory speaks for the new one',
+    file: raft('raft'),
+    find: 'noteGeneration(s, message.from, message.generation ?? 0);',
+    replace:
+      'message = { ...message, generation: Math.max(message.generation ?? 0, s.pasts.get(message.from)?.generation ?? 0) }; noteGeneration(s, message.from, message.generation);',
+    why: 'Lives, votes and acknowledgements of the old directory count as those of its successor.',
+    profile: 'rejoins',
+  },
+  {
+    name: 'rejoin: removal told to the new directory',
+    file: raft('membership'),
+    find: '{ toGeneration: generation }',
+    replace: 'undefined',
+    why: 'The answer to the old directory removes its successor.',
+    profile: 'rejoins',
+  },
+  {
+    name: 'rejoin: removed by an outdated configuration',
+    file: raft('configuration'),
+    find: '(generation === configured && configuration.removed.includes(id))',
+    replace: 'configuration.removed.includes(id)',
+    why: 'A member that missed the readmission tells the new directory that it was removed.',
+    profile: 'rejoins',
   },
 
   // ------------------------------------------------------------------------------------------------------------------- reads
@@ -647,9 +684,9 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'epoch not raised by a recovery',
     file: 'node/model/recovery.js',
-    find: 'const meta = beginTimeline(before, {',
+    find: 'const meta = continueTimeline(before, {',
     replace:
-      'const meta = ((_, begun) => ({ ...beginTimeline(undefined, begun), position: { ...before.position, index }, logTimeline: before.logTimeline }))(before, {',
+      'const meta = ((_, begun) => ({ ...continueTimeline(before, begun), position: { ...before.position, index }, logTimeline: before.logTimeline }))(before, {',
     why: 'Who comes back from before cannot be told from who goes on.',
     profile: 'recoveries',
   },

@@ -71,8 +71,17 @@ export class Office {
       isLeader: () => controller.role === 'leader',
       onLeftBehind: (by, timeline) => controller.leaveBehind(by, timeline),
       isLeftBehind: () => controller.isLeftBehind,
-      isRemoved: (node) => storage.model.meta()?.configuration.removed.includes(node) === true,
-      tell: (to) => transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0 }),
+      configuration: () => storage.model.meta()?.configuration,
+      tell: (to, toGeneration) =>
+        transport.send({
+          type: 'removed',
+          from: nodeId,
+          to,
+          term: 0,
+          index: 0,
+          generation: controller.generation,
+          toGeneration,
+        }),
     });
     this.#recovery = new Recovery({
       ...{ nodeId, clock, storage, transport, events, cluster: clusterName, log: silentLog },
@@ -114,7 +123,7 @@ export class Office {
   }
 
   hear(status: NodeStatus): void {
-    this.board.note(status);
+    if (status.node !== this.#controller.id) this.board.note(status);
     this.#watch.heard(status);
   }
 

@@ -146,6 +146,18 @@ export type Action = { readonly at: number } & (
       readonly unseenMs: number;
       readonly joinAfterMs: readonly number[];
     }
+  /**
+   * A member is removed, and a blank directory joins under its id. The old directory is `away` for so long from before its
+   * removal, and then runs beside the new one. A `bystander` is cut off with it, and so misses both changes.
+   */
+  | {
+      readonly type: 'rejoin';
+      readonly nth: number;
+      readonly away: 'cut off' | 'down' | 'paused';
+      readonly awayMs: number;
+      readonly bystander: boolean;
+      readonly leads: boolean;
+    }
   | { readonly type: 'burst'; readonly who: Who; readonly writes: number }
   /** An operator starts one, and nobody else changes the membership. */
   | { readonly type: 'operation'; readonly workflow: SimulatedWorkflow; readonly nth: number }
@@ -206,6 +218,7 @@ export const profiles = [
   'operations',
   'lanes',
   'pasts',
+  'rejoins',
 ] as const;
 export type Profile = (typeof profiles)[number];
 
@@ -227,6 +240,7 @@ export function profileOf(seed: number): Profile {
   if (seed % 25 === 22) return 'operations';
   if (seed % 100 === 63) return 'lanes';
   if (seed % 25 === 11) return 'pasts';
+  if (seed % 25 === 18) return 'rejoins';
   return seed % 50 === 0 ? 'calm' : (turn[seed % turn.length] ?? 'mixed');
 }
 
@@ -438,13 +452,35 @@ function drawOperation(random: Random, faultsMs: number): Action {
   };
 }
 
+function drawRejoin(random: Random, faultsMs: number): Action {
+  return {
+    type: 'rejoin',
+    at: random.between(0, Math.floor((2 * faultsMs) / 3)),
+    nth: random.between(0, 7),
+    away: random.pick(['cut off', 'cut off', 'down', 'paused'] as const),
+    awayMs: random.pick([0, 100, 300, 600, 900]),
+    bystander: random.chance(0.4),
+    leads: random.chance(0.5),
+  };
+}
+
+/** The share of schedules with rejoins that also have a recovery. */
+const rejoinRecoveriesShare = 0.25;
+
 /** The share of schedules of other profiles that get a restore. */
 const restoresShare = 0.08;
 
 type Kind = keyof typeof drawers;
 
 /** All kinds of actions that are drawn. */
-export const actionTypes: readonly string[] = [...Object.keys(drawers), 'restore', 'recover', 'operation', 'hung lane'];
+export const actionTypes: readonly string[] = [
+  ...Object.keys(drawers),
+  'restore',
+  'recover',
+  'operation',
+  'hung lane',
+  'rejoin',
+];
 
 /** How often a kind comes when a schedule has it; the mean of how many of its actions there are. */
 const weights: Readonly<Record<Profile, Readonly<Partial<Record<Kind, number>>>>> = {
@@ -576,6 +612,21 @@ const weights: Readonly<Record<Profile, Readonly<Partial<Record<Kind, number>>>>
     burst: 3,
     'disk stall': 0.5,
   },
+  rejoins: {
+    crash: 3,
+    'crash all': 0.3,
+    partition: 3,
+    strand: 1,
+    delay: 3,
+    drop: 1,
+    pause: 1,
+    transfer: 1,
+    campaign: 2,
+    burst: 3,
+    membership: 1,
+    'set back': 1,
+    'empty disk': 0.5,
+  },
   operations: {
     crash: 3,
     partition: 2,
@@ -615,8 +666,9 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   const random = seededRandom(seed);
   const recovers = profile === 'recoveries';
   const operates = profile === 'operations';
+  const rejoins = profile === 'rejoins';
   // A recovery needs time: until no leader is heard, and until returning members have heard of it.
-  const faultsMs = random.between(300, 1_400) + (recovers || operates ? 1_000 : 0);
+  const faultsMs = random.between(300, 1_400) + (recovers || operates || rejoins ? 1_000 : 0);
   const tickMs = random.pick([10, 15, 20]);
   const voters = random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5]);
   const drawn = {
@@ -655,7 +707,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
       random.fork(),
       weights[profile],
       faultsMs,
-      profile === 'mixed' || profile === 'restores' || recovers || operates,
+      profile === 'mixed' || profile === 'restores' || recovers || operates || rejoins,
     ),
     overtakenSnapshots: profile === 'snapshots' ? random.pick([0, 0.4]) : 0,
   };
@@ -665,6 +717,12 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   if (operates)
     for (let made = random.between(1, 4); made > 0; made -= 1) actions.push(drawOperation(random, faultsMs));
   if (recovers) for (let made = random.between(1, 2); made > 0; made -= 1) actions.push(drawRecovery(random, faultsMs));
+  if (rejoins) {
+    for (let made = random.between(1, 3); made > 0; made -= 1) actions.push(drawRejoin(random, faultsMs));
+    // A recovery from a disk that went back is another subject.
+    const losesPast = actions.some(({ type }) => type === 'set back' || type === 'empty disk');
+    if (!losesPast && random.chance(rejoinRecoveriesShare)) actions.push(drawRecovery(random, faultsMs / 2));
+  }
   const mayPrefer = recovers || profile === 'elections';
   const priorities = mayPrefer ? random.pick([[], [], [0, 5], [0, 0, 3], [1, 2, 3, 4, 5]] as const) : [];
   if (profile === 'lanes') {

@@ -1,7 +1,7 @@
 /** Runs one plan from beginning to end: faults, then peace, then the questions that can only be asked at the end. */
 import { byCodeUnit, modelHash } from '../../node/model/index.js';
 import { forBothBuilds } from './builds.js';
-import type { Violation } from './checker.js';
+import { isRemovedBy, type Violation } from './checker.js';
 import type { SimulatedController } from './controller.js';
 import { type Coverage, count } from './coverage.js';
 import { checkEntityHistory, describeHistory, type EntityOperation } from './entity-history.js';
@@ -114,7 +114,7 @@ function unfinished(world: World, faults: Faults): string | undefined {
   const preferred = configuration.voters.find((id) => priority(id) > priority(leader.id) && isWell(world, id));
   if (preferred !== undefined) return `${leader.id} leads, and ${preferred} has the higher priority`;
   for (const each of world.controllers) {
-    if (each.life === undefined || each.knowsRemoved || !configuration.removed.includes(each.id)) continue;
+    if (each.life === undefined || each.knowsRemoved || !isRemovedBy(configuration, each)) continue;
     const known = each.disk.model.meta()?.configuration;
     // Only who was a voter, and may still hope to lead, speaks and so is told.
     if (

@@ -50,6 +50,7 @@ export class World {
   readonly logs: Log[] = [];
   readonly snapshots = new SnapshotRegistry();
   readonly controllers: SimulatedController[] = [];
+  /** The newest directory of each id. */
   readonly byId = new Map<NodeId, SimulatedController>();
   readonly clients: Client[] = [];
   /** The priorities of all controllers, including those added later. */
@@ -157,16 +158,26 @@ export class World {
     this.onRecovered?.(by);
   }
 
-  /** A new machine, blank; undefined when there are too many. */
-  addController(): SimulatedController | undefined {
+  /** A new machine, blank, by default with a new id; undefined when there are too many. */
+  addController(id = `n${this.controllers.length + 1}`, generation = 0): SimulatedController | undefined {
     const place = this.controllers.length;
     if (place >= placesMax) return undefined;
-    const controller = new SimulatedController(this, `n${place + 1}`, place, Math.floor(this.random.next() * 2 ** 32));
+    const controller = new SimulatedController(
+      this,
+      { id, generation },
+      place,
+      Math.floor(this.random.next() * 2 ** 32),
+    );
     this.controllers.push(controller);
     this.byId.set(controller.id, controller);
     const { priorities } = this.plan;
     if (priorities.length > 0) this.priorities.set(controller.id, priorities[place % priorities.length] ?? 0);
     return controller;
+  }
+
+  /** All machines that use this id: NATS delivers a message for it to each of them. */
+  allWithId(id: NodeId): readonly SimulatedController[] {
+    return this.controllers.filter((each) => each.id === id);
   }
 
   /** The one with the latest term, if several think that they lead; of the newest log that is led. */

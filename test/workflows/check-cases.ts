@@ -217,7 +217,13 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'candidate-id-unused': [
     ['ok', join, {}, /never used/],
-    ['fail', join, removedX, /removed earlier/],
+    ['fail', join, removedX, /removed earlier, and the cluster cannot use an id again yet/],
+    [
+      'warn',
+      join,
+      { ...removedX, gates: [{ gate: 'id-reuse', version: 5, index: 9, at: 0 }] },
+      /joins as a new member/,
+    ],
   ],
   'candidate-reachable': [
     ['ok', join, {}, /x answers/],

@@ -95,7 +95,7 @@ export interface StartRule {
 }
 
 const resetAndJoin =
-  'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again under a new id; if it was the only voter, `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
+  'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
 const reset =
   'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), start it with a new --id, and join that: `quorate members join ID`.';
 
@@ -347,7 +347,7 @@ export const startRules: readonly StartRule[] = [
       found:
         'The data directory {directory} holds the model of a member, but its log and its votes are missing. It cannot be a safe voter.',
       remedy:
-        'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again under a new id; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
+        'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
     },
   },
   { name: 'joining', when: { raft: ['joining'], model: ['none'] }, outcome: 'start-member' },

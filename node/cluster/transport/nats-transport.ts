@@ -101,8 +101,8 @@ export class NatsTransport implements Transport {
     };
     if (message.type !== 'append' || message.entries.length === 0) return encodeRaftMessage(envelope);
     // Within a term, a leader's log has one entry at each index, so these fields identify the bytes.
-    const { term, prevIndex, prevTerm, commit, entries } = message;
-    const content = `${clusterId} ${term} ${prevIndex} ${prevTerm} ${commit} ${entries.length} ${entries.at(-1)?.term}`;
+    const { term, prevIndex, prevTerm, commit, entries, toGeneration } = message;
+    const content = `${clusterId} ${toGeneration} ${term} ${prevIndex} ${prevTerm} ${commit} ${entries.length} ${entries.at(-1)?.term}`;
     if (this.#lastAppend.content !== content) this.#lastAppend = { content, bytes: encodeRaftMessage(envelope) };
     return this.#lastAppend.bytes;
   }
@@ -191,8 +191,11 @@ export class NatsTransport implements Transport {
       this.#options.onOtherLog(from, logTimeline, relation);
       return this.#drop('other-log');
     }
-    if (envelope.incarnation < (this.#incarnations.get(from) ?? 0)) return this.#drop('earlier-incarnation');
-    this.#incarnations.set(from, envelope.incarnation);
+    // Each generation of an id counts its own lives.
+    const { generation = 0 } = envelope.message;
+    const sender = generation === 0 ? from : `${from}.${generation}`;
+    if (envelope.incarnation < (this.#incarnations.get(sender) ?? 0)) return this.#drop('earlier-incarnation');
+    this.#incarnations.set(sender, envelope.incarnation);
     return fromWire(envelope.message, envelope.incarnation);
   }
 

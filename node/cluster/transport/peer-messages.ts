@@ -5,6 +5,8 @@ import { versionRangeSchema } from '../../../messaging/protocol.js';
 import { stagedStateSchema } from '../../../messaging/schemas/api.js';
 import { sha256Schema } from '../../../messaging/schemas/operations.js';
 import { nodeStateSchema } from '../../../messaging/schemas/status.js';
+import type { ModelMeta } from '../../model/index.js';
+import { generationToJoin } from '../../raft/index.js';
 
 export const probeSchema = z.object({
   node: z.string(),
@@ -54,4 +56,15 @@ export type RestoreAnswer = z.infer<typeof restoreAnswerSchema>;
 
 export const restoreDiscardSchema = z.object({ sha256: sha256Schema });
 
-export const prepareSchema = z.object({ clusterId: z.string().min(1).max(64) });
+export const prepareSchema = z.object({
+  clusterId: z.string().min(1).max(64),
+  /** The generation in which the receiver takes its id; absent for 0. */
+  generation: z.int().min(1).optional(),
+});
+export type Invitation = z.infer<typeof prepareSchema>;
+
+/** Invites a blank controller to take this id, as a new member or as one that lost its data. */
+export function invitationOf({ clusterId, configuration }: ModelMeta, node: string): Invitation {
+  const generation = generationToJoin(configuration, node);
+  return generation === 0 ? { clusterId } : { clusterId, generation };
+}

@@ -4,6 +4,7 @@ import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import type { PeerVerb } from '../../cluster/transport/index.js';
 import {
+  type Invitation,
   type MembershipAnswer,
   type Probe,
   prepareSchema,
@@ -18,10 +19,10 @@ export interface PeerSources {
   readonly probe: (from: string) => Promise<Probe>;
   readonly membership: () => MembershipAnswer;
   /** @throws QuorateError when this controller is not blank. */
-  readonly prepare: (clusterId: string, from: string) => void;
+  readonly prepare: (invitation: Invitation, from: string) => void;
   readonly release: (clusterId: string) => void;
   /** @throws QuorateError when this controller is not blank. */
-  readonly comeBack: (clusterId: string, from: string) => void;
+  readonly comeBack: (invitation: Invitation, from: string) => void;
   readonly promiseBootstrap: (from: string, ask: z.infer<typeof promiseAskSchema>) => void;
   readonly beginBootstrap: (from: string, plan: ClusterPlan) => Promise<void>;
   /** @throws QuorateError if this survivor does not promise to let another one recover. */
@@ -49,13 +50,13 @@ export async function answerPeer(
     case 'candidate.probe':
       return encode(await sources.probe(from));
     case 'candidate.prepare':
-      sources.prepare(validate(prepareSchema, decode(body), 'invalid-request', verb).clusterId, from);
+      sources.prepare(validate(prepareSchema, decode(body), 'invalid-request', verb), from);
       return encode(await sources.probe(from));
     case 'candidate.release':
       sources.release(validate(prepareSchema, decode(body), 'invalid-request', verb).clusterId);
       return encode(sources.membership());
     case 'member.return':
-      sources.comeBack(validate(prepareSchema, decode(body), 'invalid-request', verb).clusterId, from);
+      sources.comeBack(validate(prepareSchema, decode(body), 'invalid-request', verb), from);
       return encode(sources.membership());
     case 'bootstrap.promise':
       sources.promiseBootstrap(from, validate(promiseAskSchema, decode(body), 'invalid-request', verb));

@@ -16,6 +16,8 @@ export class ControllerState {
    * nothing yet.
    */
   preparedFor: string | null = null;
+  /** The generation that it was invited in. */
+  preparedGeneration: number | undefined;
 
   /** Set with the state `damaged` if the files are gone and the model in this process is intact. */
   hasLostFiles = false;
@@ -45,6 +47,11 @@ export class ControllerState {
 
   clusterId(): string | null {
     return this.#storage.raft.identity()?.clusterId ?? this.preparedFor;
+  }
+
+  /** The generation of this directory's id; undefined unless the id was readmitted for it. */
+  generation(): number | undefined {
+    return this.#storage.raft.identity()?.generation ?? this.preparedGeneration;
   }
 
   /** The present timeline of the model. */

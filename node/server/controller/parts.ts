@@ -261,8 +261,8 @@ export class Parts {
     return {
       probe: (from) => this.#candidate.probe(from),
       membership: () => this.#candidate.membership(),
-      prepare: (clusterId, from) => this.#candidate.prepare(clusterId, from),
-      comeBack: (clusterId, from) => this.#candidate.comeBack(clusterId, from),
+      prepare: (invitation, from) => this.#candidate.prepare(invitation, from),
+      comeBack: (invitation, from) => this.#candidate.comeBack(invitation, from),
       release: (clusterId) => this.#candidate.release(clusterId),
       promiseBootstrap: (from, ask) => this.founding.promise(from, ask),
       beginBootstrap: (from, plan) => this.founding.begin(from, plan),

@@ -56,6 +56,7 @@ export class Report {
         startedAt: this.#startedAt,
         httpAddress,
         state: state.now,
+        generation: state.generation(),
         replica: state.hasModel ? replica.current : undefined,
         log: state.isLeftBehind ? undefined : replica.current?.status(),
         holdings: watches.holdings,

@@ -10,6 +10,7 @@ import { readBarrier } from '../../cluster/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../cluster/replica.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import { defaultTiming } from '../../cluster/timing.js';
+import { invitationOf } from '../../cluster/transport/peer-messages.js';
 import type { ChangeRow } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
@@ -163,9 +164,9 @@ export class Services {
       compareEveryMs: config.compareEveryMs ?? compareEveryMsDefault,
       onHeard: () => this.#common.status.changed(),
       callBack: async (node) => {
-        const clusterId = state.clusterId();
-        if (clusterId !== null)
-          await transport.request(node, 'member.return', encode({ clusterId }), callBackTimeoutMs);
+        const held = storage.model.meta();
+        if (held !== undefined)
+          await transport.request(node, 'member.return', encode(invitationOf(held, node)), callBackTimeoutMs);
       },
     });
     api.setServing(!rivals.standsAside);

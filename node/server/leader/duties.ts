@@ -257,7 +257,7 @@ export class LeaderDuties {
           code: 'lost-log',
           severity: 'error',
           message: `the member ${node} has lost its data and is blank, and its version cannot be restored as a member`,
-          remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${node}), then join the machine under a new id.`,
+          remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${node}), then join it again.`,
         });
       },
     );

@@ -139,7 +139,7 @@ export const logCodes = {
     level: 'warn',
     meaning: 'This controller was removed from its cluster, and no longer serves requests.',
     remedy:
-      'Stop it; to use its machine again, make its directory blank with `quorate reset --data-dir DIR`, and join it under a new id.',
+      'Stop it; to use its machine again, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'standing-aside': {
     level: 'warn',
@@ -153,7 +153,7 @@ export const logCodes = {
     meaning:
       'The quorum was lost and another controller has continued without this one. Entries that only this log has are lost.',
     remedy:
-      'Stop it, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it under a new id.',
+      'Stop it, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it again.',
   },
   'recovery-begun': {
     level: 'warn',

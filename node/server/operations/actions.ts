@@ -14,7 +14,12 @@ import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import type { Transport } from '../../cluster/transport/index.js';
-import { type MembershipAnswer, membershipSchema, probeSchema } from '../../cluster/transport/peer-messages.js';
+import {
+  invitationOf,
+  type MembershipAnswer,
+  membershipSchema,
+  probeSchema,
+} from '../../cluster/transport/peer-messages.js';
 import { encodeMembershipContext, isUnderWay, type OperationRecord, raisedGates } from '../../model/index.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { ControllerStorage } from '../../storage/index.js';
@@ -255,7 +260,7 @@ export function createActions(sources: WorkflowSources): Actions {
       const answer = await transport.request(
         node,
         'candidate.prepare',
-        encode({ clusterId: meta().clusterId }),
+        encode(invitationOf(meta(), node)),
         probeTimeoutMs,
       );
       const { name, version, protocol, addresses } = validate(

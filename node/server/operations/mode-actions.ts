@@ -106,7 +106,8 @@ export function modeChange(
   termHeld: number,
 ): ModeChange {
   const term = Math.max(meta.term, termHeld);
-  const configuration = { ...initialConfiguration([nodeId]), removed: meta.configuration.removed };
+  const { removed, generations } = meta.configuration;
+  const configuration = { ...initialConfiguration([nodeId]), removed, ...(generations && { generations }) };
   return indexType === 'raft'
     ? { indexType, timeline, index: 1, term: term + 1, configuration }
     : { indexType, timeline, index: legacyIndexMaxOf(meta), term, configuration };

@@ -29,6 +29,8 @@ export interface StatusSources {
   readonly startedAt: number;
   readonly httpAddress: string | null;
   readonly state: NodeState;
+  /** The generation of its id, also while it joins and has stored none. */
+  readonly generation?: number | undefined;
   /** The replica that keeps the model; undefined if there is none. */
   readonly replica: Replica | undefined;
   /** Status of the Raft log here, also after this controller was removed; undefined without a valid log. */
@@ -58,6 +60,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
   const commit = replica?.commitLatency.percentiles(now);
   const sync = replica?.syncLatency.percentiles(now);
   const clusterId = storage.raft.identity()?.clusterId ?? null;
+  const generation = sources.generation ?? storage.raft.identity()?.generation;
   return {
     v: protocolVersion,
     cluster: config.cluster,
@@ -65,6 +68,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     node: config.nodeId,
     name: config.name,
     incarnation: storage.raft.incarnation(),
+    ...(generation !== undefined && { generation }),
     version: sources.version,
     protocol: config.protocol ?? supportedVersions,
     addresses: [...config.advertise],

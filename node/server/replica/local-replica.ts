@@ -52,6 +52,7 @@ export class LocalReplica {
 
   createMember(): Member {
     const { config, storage, clock, log, transport, state, protocol } = this.#common;
+    const generation = state.generation();
     const snapshots = new SnapshotFetcher({
       storage,
       transport,
@@ -66,7 +67,12 @@ export class LocalReplica {
     });
     this.#member = new Member({
       nodeId: config.nodeId,
-      identity: () => ({ clusterName: config.cluster, clusterId: state.clusterId() ?? '', nodeId: config.nodeId }),
+      identity: () => ({
+        clusterName: config.cluster,
+        clusterId: state.clusterId() ?? '',
+        nodeId: config.nodeId,
+        ...(generation !== undefined && { generation }),
+      }),
       storage,
       transport,
       snapshots,

@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
@@ -16,6 +17,7 @@ import { initialConfiguration } from '../../raft/index.js';
 import type { DirectoryStorage, Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';
+import { idTakenOver } from '../watch/lost-past.js';
 import { isServed } from '../watch/rival-clusters.js';
 import type { ClusterPlan } from './founding.js';
 import { inspectForRestore, stateFromFile } from './restore-beginning.js';
@@ -147,6 +149,11 @@ export async function refuseToBeTwin({ config, client, storage }: BeginningSourc
     return undefined;
   });
   if (twin === undefined || twin.state === 'stopping') return;
+  const { clusterId = null, generation } = storage.raft.identity() ?? {};
+  const own = { clusterId, generation, state: storage.raft.removedMark() === null ? 'member' : 'removed' } as const;
+  // The other process ends when it hears this one.
+  if (isOfEarlierDirectory(twin, own)) return;
+  if (isOfEarlierDirectory(own, twin)) throw idTakenOver(config);
   throw new QuorateError(
     'id-in-use',
     `another controller named ${cluster}/${nodeId} has been running since ${new Date(twin.startedAt).toISOString()}`,

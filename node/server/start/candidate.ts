@@ -3,7 +3,7 @@ import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync }
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { MembershipAnswer, Probe } from '../../cluster/transport/peer-messages.js';
+import type { Invitation, MembershipAnswer, Probe } from '../../cluster/transport/peer-messages.js';
 import { unknownDebt } from '../../raft/index.js';
 import type { CommonParts } from '../common/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
@@ -63,24 +63,26 @@ export class Candidate {
   }
 
   /** Begins to join: the leader sends the model and the log. @throws QuorateError when this controller is not blank. */
-  prepare(clusterId: string, from: string): void {
+  prepare(invitation: Invitation, from: string): void {
+    const { clusterId, generation } = invitation;
     const { state, log, status } = this.#common;
     this.#refuseUnlessBlank();
-    if (this.#isJoining(clusterId)) return;
+    if (this.#isJoining(invitation)) return;
     this.#release();
     state.preparedFor = clusterId;
-    log.info('joining', { clusterId, invitedBy: from });
+    state.preparedGeneration = generation;
+    log.info('joining', { clusterId, generation, invitedBy: from });
     this.#sources.replica.createMember().start();
     status.changed();
   }
 
   /** A member that lost its data joins again, and gives no vote before it holds what it may have promised. */
-  comeBack(clusterId: string, from: string): void {
+  comeBack(invitation: Invitation, from: string): void {
     this.#refuseUnlessBlank();
     // The controller is already joining this cluster, or was already called back.
-    if (this.#isJoining(clusterId)) return;
+    if (this.#isJoining(invitation)) return;
     this.#common.storage.raft.persist({ debt: unknownDebt });
-    this.prepare(clusterId, from);
+    this.prepare(invitation, from);
   }
 
   /** Takes back the invitation. */
@@ -88,8 +90,10 @@ export class Candidate {
     if (this.#common.state.preparedFor === clusterId) this.#release();
   }
 
-  #isJoining(clusterId: string): boolean {
-    return this.#common.state.preparedFor === clusterId && this.#sources.replica.member !== undefined;
+  /** An invitation for an earlier generation comes from a deposed leader, and must not replace the present one. */
+  #isJoining({ clusterId, generation = 0 }: Invitation): boolean {
+    const { preparedFor, preparedGeneration = 0 } = this.#common.state;
+    return preparedFor === clusterId && preparedGeneration >= generation && this.#sources.replica.member !== undefined;
   }
 
   #refuseUnlessBlank(): void {
@@ -105,6 +109,7 @@ export class Candidate {
     const { state, status } = this.#common;
     if (state.now !== 'blank') return;
     state.preparedFor = null;
+    state.preparedGeneration = undefined;
     this.#sources.services.stop();
     this.#sources.replica.stop();
     status.changed();

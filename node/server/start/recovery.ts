@@ -104,7 +104,7 @@ export class Recovery {
       events.cluster('cluster.recovered', {
         position: meta.position,
         peers: removed.map((id) => ({ id })),
-        message: `${nodeId} continues alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} cannot come back under their ids`,
+        message: `${nodeId} continues alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} cannot come back with their data`,
       });
       return { position: meta.position, lastIndex, uncommittedKept, removed, backup };
     } finally {

@@ -4,15 +4,17 @@
  */
 
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/health/expiry-watch.js';
+import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
+import { generationOf } from '../../raft/index.js';
 import type { CommonParts } from '../common/index.js';
 import { Alarms } from '../publish/alarms.js';
 import { Holdings } from '../publish/holdings.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';
-import { LostPast } from './lost-past.js';
+import { idTakenOver, LostPast } from './lost-past.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
@@ -73,7 +75,14 @@ export class Watches {
     this.board = new StatusBoard({
       ...{ connection: connections.service, subjects, clock, nodeId },
       onMismatch: (claimed, bound) => this.senders.mismatch('a status', claimed, bound),
+      isReplaced: ({ node, clusterId, generation = 0 }) => {
+        const meta = state.hasModel ? storage.model.meta() : undefined;
+        return meta?.clusterId === clusterId && generation < generationOf(meta.configuration, node);
+      },
       onTwin: (status) => {
+        const own = { clusterId: clusterId(), generation: state.generation(), state: state.now };
+        if (isOfEarlierDirectory(status, own)) return;
+        if (own.state === 'removed' && isOfEarlierDirectory(own, status)) return common.onFatal(idTakenOver(config));
         this.senders.twin(status);
         this.rivals.heard(status, false);
       },
@@ -84,8 +93,17 @@ export class Watches {
       logTimeline: () => state.logTimeline(),
       timeline: () => state.timeline(),
       isLeftBehind: () => state.isLeftBehind,
-      isRemoved: (node) => storage.model.meta()?.configuration.removed.includes(node) === true,
-      tell: (to) => common.transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0 }),
+      configuration: () => storage.model.meta()?.configuration,
+      tell: (to, toGeneration) =>
+        common.transport.send({
+          type: 'removed',
+          from: nodeId,
+          to,
+          term: 0,
+          index: 0,
+          generation: state.generation() ?? 0,
+          toGeneration,
+        }),
     });
     this.versions = new VersionWatch({ clock, nodeId, alarms, protocol: common.protocol, clusterId });
     this.rivals = new RivalClusters({ clock, nodeId, alarms, dataDirectory, onChange: onRivals });

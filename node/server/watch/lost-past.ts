@@ -3,7 +3,7 @@
  * entries, an older copy and an emptied disk are a debt that ends by itself (`node/raft/past.ts`). A log that a recovery left
  * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
  */
-import type { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../cluster/clock.js';
@@ -51,7 +51,18 @@ function describeDebt(nodeId: string, code: Owed, missing: readonly string[]): {
 }
 
 export function reuseOf(dataDirectory: string): string {
-  return `to use this machine again, under a new id: stop it, then \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
+  return `to use this machine again: stop it, then \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, start it, and join it`;
+}
+
+/** Ends a controller on an old directory, because it would answer requests for the member that has its id now. */
+export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDirectory: string }): QuorateError {
+  return new QuorateError(
+    'id-in-use',
+    `this data directory was removed from the cluster, and another controller has joined as ${nodeId} since`,
+    {
+      remedy: `Leave the other one running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, and start it with another --id.`,
+    },
+  );
 }
 
 export class LostPast {

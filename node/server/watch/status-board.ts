@@ -1,6 +1,6 @@
 /** The last status of every controller with this cluster's name, itself included. */
 import { parseJson } from '../../../messaging/api-client.js';
-import { type ClusterFacts, heard } from '../../../messaging/health/members.js';
+import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
@@ -24,6 +24,8 @@ interface StatusBoardOptions {
   readonly nodeId: string;
   /** Called when a status names another controller than its subject. */
   readonly onMismatch: (claimed: string, bound: string) => void;
+  /** Whether the status comes from an old directory of an id that was joined again. */
+  readonly isReplaced?: (status: NodeStatus) => boolean;
   /** Called when another process uses this controller's id. */
   readonly onTwin: (status: NodeStatus) => void;
 }
@@ -87,7 +89,13 @@ export class StatusBoard {
   }
 
   note(status: NodeStatus): void {
-    const entry = this.#heard.get(status.node);
+    if (status.node !== this.#options.nodeId && this.#options.isReplaced?.(status) === true) {
+      // Listeners tell it of its removal, but it must not stand in for the member that has its id now.
+      for (const listener of this.#listeners) listener(status);
+      return;
+    }
+    const last = this.#heard.get(status.node);
+    const entry = last !== undefined && isOfEarlierDirectory(last.status, status) ? undefined : last;
     const held = entry?.status;
     const now = this.#options.clock.monotonicMs();
     const hasEnded = entry !== undefined && now - entry.heardAtMs > endedAfterMs;

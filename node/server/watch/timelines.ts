@@ -12,6 +12,7 @@ import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import { type OtherLog, otherLogOf } from '../../cluster/transport/other-log.js';
+import { type Configuration, isRemoved } from '../../raft/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
 
@@ -29,10 +30,10 @@ export interface TimelineWatchOptions {
   readonly isLeftBehind: () => boolean;
   /** Called when `by` has a newer log, so that this one was left behind. */
   readonly onLeftBehind: (by: string, logTimeline: Timeline) => void;
-  /** Whether the committed configuration has removed it, as applied here. */
-  readonly isRemoved: (node: string) => boolean;
+  /** The committed configuration, as applied here. */
+  readonly configuration: () => Configuration | undefined;
   /** Tells a controller that our log is newer, or that it was removed. */
-  readonly tell: (node: string) => void;
+  readonly tell: (node: string, generation: number) => void;
 }
 
 /** A controller that was left behind is told at most this often by each of the others. */
@@ -65,7 +66,10 @@ export class TimelineWatch {
     // The model here belongs to the old log, whose removals and timelines do not hold in the new one.
     if (this.#options.isLeftBehind()) return this.#agrees(status.node);
     // A learner never sends the first message: if it was removed while it was away, it would wait for a leader for ever.
-    if (status.state === 'member' && this.#options.isRemoved(status.node)) this.#options.tell(status.node);
+    const { node, state, generation = 0 } = status;
+    const configuration = this.#options.configuration();
+    if (state === 'member' && configuration !== undefined && isRemoved(configuration, node, generation))
+      this.#options.tell(node, generation);
     // Timelines in one log follow each other. Two with the same epoch could only come from two leaders at once.
     const mine = timeline();
     const theirs = status.position?.timeline;
@@ -106,7 +110,8 @@ export class TimelineWatch {
         peers: [{ id: node }],
         message: `${node} has returned with data from before the recovery; it is told that it was removed`,
       });
-    tell(node);
+    // The timeline in the envelope tells the old directory. A new member of that id has a later generation, and ignores this.
+    tell(node, 0);
   }
 
   #conflict(node: string, mine: Timeline, theirs: Timeline): void {
@@ -120,7 +125,7 @@ export class TimelineWatch {
       code: 'timeline-conflict',
       severity: 'error',
       message,
-      remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them under new ids.`,
+      remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
     });
     if (isNew && isLeader()) events.cluster('timeline.conflict', { peers: [{ id: node }], message });
   }

@@ -97,7 +97,7 @@ function replaceRemedy(
   const { node, cluster, voters, membership } = contents;
   const isAlone = voters === 1 || membership === 'standalone';
   if (!isAlone)
-    return `Remove it from a member with \`quorate members remove ${node ?? 'ID'}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again under a new id.`;
+    return `Remove it from a member with \`quorate members remove ${node ?? 'ID'}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
   if (isModelWhole && membership !== 'standalone')
     return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} --id ${node ?? 'ID'} --owner-cluster ${cluster ?? 'CLUSTER'}\`.`;
   return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE --id ${node ?? 'ID'} --data-dir ${shellWord(directory)}\`.`;
@@ -258,7 +258,7 @@ function examineMembership({ directory, raft }: DirectoryFacts): readonly Findin
     warn(
       'removed',
       `It was removed from its cluster (${raft.removed.by} said so, index ${raft.removed.index}) and serves nobody.`,
-      `To use the machine again: \`quorate reset --data-dir ${shellWord(directory)}\`, then join it under a new id.`,
+      `To use the machine again: \`quorate reset --data-dir ${shellWord(directory)}\`, then join it again.`,
     ),
   ];
 }

@@ -112,13 +112,17 @@ export async function recoverCopy(
   const epoch = Math.max(request.timeline.epoch, (model.meta()?.position.timeline.epoch ?? 0) + 1);
   return recoverModel(model, {
     ...request,
+    generation: copy.raft.identity()?.generation,
     timeline: { ...request.timeline, epoch },
     ...beginningOf(model, copy.raft),
     leftBehind: [...request.leftBehind, ...seen],
   });
 }
 
-/** The new log: empty, in a term in which only this member has led. */
+/**
+ * The new log: empty, in a term in which only this member has led. The records of promises end with the old log, because
+ * they may name generations that the new one hands out again.
+ */
 export function logAfterRecovery({ position, term }: ModelMeta): {
   readonly point: CompactionPoint;
   readonly batch: PersistBatch & { readonly endsRemoval: true };
@@ -126,7 +130,7 @@ export function logAfterRecovery({ position, term }: ModelMeta): {
   const { index, timeline } = position;
   return {
     point: { index, term, timeline },
-    batch: { hardState: { term, vote: '', commit: index }, debt: null, endsRemoval: true },
+    batch: { hardState: { term, vote: '', commit: index }, debt: null, pasts: [], endsRemoval: true },
   };
 }
 

@@ -25,7 +25,12 @@ export type Notes = z.infer<typeof notesSchema>;
 export const stateSchemas = {
   hardState: z.object({ term: indexSchema, vote: z.string(), commit: indexSchema }),
   compactionPoint: z.object({ index: indexSchema, term: indexSchema, timeline: timelineSchema.nullable() }),
-  identity: z.object({ clusterName: z.string(), clusterId: z.string(), nodeId: z.string() }),
+  identity: z.object({
+    clusterName: z.string(),
+    clusterId: z.string(),
+    nodeId: z.string(),
+    generation: indexSchema.optional(),
+  }),
   incarnation: z.int().min(0),
   removed: z.object({ by: z.string(), index: indexSchema, leftBehindBy: timelineSchema.optional() }),
   /** The end of a log that this member may have acknowledged and does not hold any more. */
@@ -34,6 +39,7 @@ export const stateSchemas = {
   pasts: z.array(
     z.object({
       id: z.string(),
+      generation: indexSchema.optional(),
       life: indexSchema,
       before: indexSchema,
       term: indexSchema,

@@ -45,6 +45,7 @@ const storedMetaSchema = z.looseObject({
     learnersNext: membersSchema,
     autoLeave: z.boolean(),
     removed: membersSchema,
+    generations: z.array(z.object({ id: z.string(), generation: z.int().min(1) })).optional(),
   }),
   membersIndex: z.int().min(0),
   lastChangeIndex: z.int().min(0),

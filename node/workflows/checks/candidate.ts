@@ -67,12 +67,18 @@ export const candidateNotMember: Check = {
 export const candidateIdUnused: Check = {
   name: 'candidate-id-unused',
   remedy:
-    'Removed ids are never used again. Stop the controller, start it with a new --id, and join that id. If its directory is not blank, run `quorate reset --data-dir DIR` first.',
+    'Upgrade all members, which enables the feature id-reuse. Or start the controller with a new --id, and join that id.',
   ofCandidate: true,
-  answer: ({ configuration }, { target }) =>
-    configuration.removed.includes(target)
-      ? fail(`a member with the id ${target} was removed earlier`)
-      : ok(`the id ${target} was never used`),
+  answer: ({ configuration, gates }, { target }) => {
+    if (!configuration.removed.includes(target)) return ok(`the id ${target} was never used`);
+    const said = `a member with the id ${target} was removed earlier`;
+    return gates.some(({ gate }) => gate === 'id-reuse')
+      ? warn(
+          `${said}; the blank controller joins as a new member, and the old data directory stays removed`,
+          'Check that this is the controller that you mean. Nothing of the old data directory is used.',
+        )
+      : fail(`${said}, and the cluster cannot use an id again yet`);
+  },
 };
 
 export const candidateBlank = ofCandidate({
@@ -89,7 +95,7 @@ export const candidateBlank = ofCandidate({
       case 'removed':
         return fail(
           `${target} was removed from a cluster`,
-          'Stop it, make it blank with `quorate reset --data-dir DIR`, and start it under a new id.',
+          'Stop it, make it blank with `quorate reset --data-dir DIR`, and start it again.',
         );
       case 'standalone':
         return fail(`${target} is standalone, with its own model`);

@@ -77,7 +77,7 @@ export const oneCluster: Check = {
 export const oneTimeline: Check = {
   name: 'one-timeline',
   remedy:
-    'Remove the member whose timeline differs, make it blank with `quorate reset --data-dir DIR`, and join it under a new id.',
+    'Remove the member whose timeline differs, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   answer: (facts, { target, parameters }) => {
     // Removing the member with another timeline is the remedy, so leave it out.
     const leaving = parameters.workflow === 'remove' || parameters.workflow === 'replace' ? target : undefined;

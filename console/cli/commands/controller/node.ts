@@ -27,7 +27,7 @@ export const nodeCommand = defineCommand({
     id: setting({
       ...controllerIdFlag,
       required: true,
-      describe: 'Id of the controller, never used for any other',
+      describe: 'Id of the controller, unique in its cluster',
       schema: text(nodeIdSchema),
     }),
     dataDirectory: setting({

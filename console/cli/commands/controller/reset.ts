@@ -156,7 +156,7 @@ function warningsOf(directory: string, found: Contents): readonly string[] {
       return [
         found.voters === 1
           ? `${node} is the only voter. Without it, only snapshots and backups of the cluster remain.`
-          : `${node} is one of ${found.voters} voters. If it was not removed since, it still counts for the quorum: \`quorate members remove ${node}\`. Its id is never used again.`,
+          : `${node} is one of ${found.voters} voters. If it was not removed since, it still counts for the quorum: \`quorate members remove ${node}\`.`,
       ];
     case 'learner':
     case 'joining':

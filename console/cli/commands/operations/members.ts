@@ -137,9 +137,9 @@ export const joinCommand = defineCommand({
 
 export const removeCommand = defineCommand({
   path: ['members', 'remove'],
-  summary: 'Remove a member for good',
+  summary: 'Remove a member',
   description:
-    'If the member is the leader, it hands leadership over first. Its id is never used again: to reuse the machine, reset its data directory and join it under a new id.',
+    'If the member is the leader, it hands leadership over first. Its data directory never serves again: to reuse the machine, reset the directory and join it, under the same id or a new one.',
   changes: always,
   args: { node: idOf('member') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
@@ -155,7 +155,7 @@ export const replaceCommand = defineCommand({
   path: ['members', 'replace'],
   summary: 'Replace a member with a blank controller',
   description:
-    'Works even if the member is dead or damaged. The new controller must be running and blank. It becomes a learner and catches up; then the two are swapped in one step, so that there are never fewer voters than before. The old id is never used again.',
+    'Works even if the member is dead or damaged. The new controller must be running and blank. It becomes a learner and catches up; then the two are swapped in one step, so that there are never fewer voters than before. The old data directory never serves again.',
   changes: always,
   args: {
     node: argument({
