@@ -211,7 +211,7 @@ function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<N
  * The library ignores the scheme and would accept a server without TLS. One `tls://` address therefore requires TLS of all
  * servers.
  */
-function asksForTls(server: string): boolean {
+export function asksForTls(server: string): boolean {
   return server.startsWith('tls://');
 }
 

@@ -12,9 +12,18 @@ const defaultPort = 4222;
 
 /** Keeps the order of the list, but moves servers on this machine to the front. */
 export function ownFirst(servers: readonly string[]): readonly string[] {
-  const own = new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
+  const own = ownAddresses();
   const isOwn = (server: string): boolean => own.has(hostOf(server));
   return [...servers.filter(isOwn), ...servers.filter((server) => !isOwn(server))];
+}
+
+function ownAddresses(): ReadonlySet<string> {
+  try {
+    return new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
+  } catch {
+    // A sandbox may forbid the netlink socket that lists them. The order is only a preference.
+    return new Set(['127.0.0.1', '::1']);
+  }
 }
 
 /** `HOST:PORT`, in the form of `connection.getServer()`. */

@@ -19,7 +19,6 @@ import { ChangeQueue } from './change-queue.js';
 import { type RouterClock, realClock } from './clock.js';
 import { Emitter } from './emitter.js';
 import { EndpointFileWriter, endpointFileName, readEndpointFile } from './endpoint-file.js';
-import { serversOf } from './endpoints.js';
 import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';
 import { RouterLink } from './link.js';
@@ -36,6 +35,7 @@ import {
   type RouterTimer,
   reduce,
 } from './router-state.js';
+import { serverListsOf } from './servers.js';
 
 export type RouterLog = (
   level: 'info' | 'warn' | 'error',
@@ -180,7 +180,15 @@ class NatsRouterClient implements RouterClient {
       cluster: options.cluster,
       router: options.id,
       connection: options.credentials ?? {},
-      servers: () => serversOf(this.#state.endpoints, options.servers),
+      servers: () =>
+        serverListsOf(
+          {
+            configured: options.servers,
+            hasTlsSettings: options.credentials?.tls !== undefined,
+            list: this.#state.endpoints,
+          },
+          () => this.#clock.random(),
+        ),
       clock: this.#clock,
       handlers: {
         connected: (server) => {

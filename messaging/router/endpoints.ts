@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
-import { type Endpoint, type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
+import { type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
 import { firstProblem, plainWords } from '../text/schema-problem.js';
 
 /** The rule by which a list was refused. */
@@ -115,14 +115,6 @@ function refuse(rule: EndpointRule, sentence: string): EndpointDecision {
 export function asEndpointList(list: z.infer<typeof endpointListSchema>): EndpointList | null {
   const [first, ...rest] = list.controllers;
   return first === undefined ? null : { ...list, controllers: [first, ...rest] };
-}
-
-/** Addresses of NATS servers to try: first those from the list of controllers, then the configured ones, each once. */
-export function serversOf(list: EndpointList | null, configured: readonly string[]): readonly string[] {
-  const learned = (list?.controllers ?? [])
-    .flatMap((each: Endpoint) => each.addresses)
-    .filter((address) => address.trim() !== '');
-  return [...new Set([...learned, ...configured])];
 }
 
 function undecodable(error: z.ZodError): EndpointDecision {

@@ -21,8 +21,8 @@ export interface LinkOptions {
   readonly cluster: string;
   readonly router: string;
   readonly connection: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
-  /** The servers to try now: those from the list of controllers, then the configured ones. */
-  readonly servers: () => readonly string[];
+  /** The servers to try now: see `serverListsOf`. */
+  readonly servers: () => readonly (readonly string[])[];
   readonly clock: RouterClock;
   readonly handlers: LinkHandlers;
 }
@@ -126,11 +126,13 @@ export class RouterLink {
 
   async #connect(): Promise<void> {
     const { handlers, clock, connection: credentials, router, servers } = this.#options;
-    this.#serversInUse = servers();
+    const lists = servers();
+    this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
     try {
       const connection = await openConnection({
         ...credentials,
         servers: this.#serversInUse,
+        inOrder: true,
         name: `quorate-router-${router}`,
         inbox: this.#subjects.inbox('router', router),
         provenEveryMs: limits.provenEveryMs,
@@ -185,9 +187,9 @@ export class RouterLink {
     }
   }
 
-  /** The library only tries the servers that it was first given. If others have been learned since, connect anew with those. */
+  /** The library only tries the servers that it was first given. If there are others, connect anew, so that all are tried. */
   #replaceIfOutdated(connection: NatsConnection): void {
-    const servers = this.#options.servers();
+    const servers = this.#options.servers().flat();
     const isOutdated =
       servers.length !== this.#serversInUse.length || servers.some((server) => !this.#serversInUse.includes(server));
     if (isOutdated && !this.#isUp && !this.#closed && connection === this.#connection)

@@ -1,8 +1,9 @@
 /** Which lists of controllers are accepted: a table, and generated lists. */
 import test from 'ava';
 import type { Endpoint, EndpointList } from '../../messaging/index.js';
-import { asEndpointList, decideEndpoints, type EndpointRule, serversOf } from '../../messaging/router/endpoints.js';
+import { asEndpointList, decideEndpoints, type EndpointRule } from '../../messaging/router/endpoints.js';
 import { initialState, reduce } from '../../messaging/router/router-state.js';
+import { serverListsOf } from '../../messaging/router/servers.js';
 import { endpointListSchema } from '../../messaging/schemas/router.js';
 import { makeEndpointList } from '../../node/server/routers/index.js';
 import { seededRandom } from '../support/random.js';
@@ -25,6 +26,9 @@ const good: EndpointList = {
 };
 const atIndex = (index: number) => ({ ...good.position, index });
 const ofTimeline = (id: string, epoch: number) => ({ ...good.position, timeline: { id, epoch } });
+
+const serversOf = (list: EndpointList | null, configured: readonly string[], hasTlsSettings = false) =>
+  serverListsOf({ list, configured, hasTlsSettings }, () => 0);
 
 interface Case {
   readonly what: string;
@@ -206,7 +210,14 @@ test('controllers cannot make an empty list', (t) => {
   t.is(asEndpointList({ ...good, controllers: [] }), null);
 });
 
-test('servers to try: those learned first, the configured ones always, each once', (t) => {
-  t.deepEqual(serversOf(null, ['a']), ['a']);
-  t.deepEqual(serversOf(good, ['nats://n2:4222', 'c']), ['nats://n1:4222', 'nats://n2:4222', 'c']);
+test('servers to try: the configured ones first, then those learned, each once', (t) => {
+  t.deepEqual(serversOf(null, ['a']), [['a']]);
+  t.deepEqual(serversOf(good, ['n2', 'c']), [['n2', 'c', 'nats://n1:4222']]);
+});
+
+test('a learned address demands TLS of no configured server, and takes it from none', (t) => {
+  const mixed: EndpointList = { ...good, controllers: [endpoint('n1', 'tls://n1:4222', 'nats://n2:4222')] };
+  t.deepEqual(serversOf(mixed, ['localhost']), [['localhost', 'nats://n2:4222'], ['tls://n1:4222']]);
+  t.deepEqual(serversOf(mixed, ['tls://c']), [['tls://c', 'tls://n1:4222', 'nats://n2:4222']]);
+  t.deepEqual(serversOf(mixed, ['c'], true), [['c', 'tls://n1:4222', 'nats://n2:4222']]);
 });

@@ -1,0 +1,34 @@
+/** Chooses the NATS servers that a router tries, from its configuration and its list of controllers. Pure. */
+import { asksForTls } from '../nats/connection.js';
+import { addressOf } from '../nats/server-order.js';
+import type { EndpointList } from '../schemas/router.js';
+
+export interface ServerSources {
+  readonly configured: readonly string[];
+  /** Whether the router's settings demand TLS of every server. */
+  readonly hasTlsSettings: boolean;
+  readonly list: EndpointList | null;
+}
+
+/**
+ * Lists of servers, one for each connection to attempt, the preferred first. Configured servers come before learned ones, each
+ * in random order to spread the routers. A connection demands TLS of all its servers or of none, so learned `tls://` addresses
+ * get a list of their own if the configured servers need no TLS, such as a leaf node on the router's machine.
+ */
+export function serverListsOf(sources: ServerSources, random: () => number): readonly (readonly string[])[] {
+  const { configured, hasTlsSettings, list } = sources;
+  const known = new Set(configured.map(addressOf));
+  const advertised = new Set((list?.controllers ?? []).flatMap(({ addresses }) => addresses));
+  const learned = [...advertised].filter((address) => address.trim() !== '' && !known.has(addressOf(address)));
+  const isAllTls = hasTlsSettings || configured.some(asksForTls);
+  const isApart = (address: string): boolean => !isAllTls && asksForTls(address);
+  const shuffled = (servers: readonly string[]): readonly string[] =>
+    servers
+      .map((server) => ({ server, place: random() }))
+      .sort((one, other) => one.place - other.place)
+      .map(({ server }) => server);
+  return [
+    [...shuffled(configured), ...shuffled(learned.filter((address) => !isApart(address)))],
+    shuffled(learned.filter(isApart)),
+  ].filter(({ length }) => length > 0);
+}
