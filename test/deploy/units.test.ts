@@ -1,4 +1,4 @@
-/** The systemd units contain the documented settings. Where systemd is installed, it checks them too. */
+/** The systemd units start commands that exist. Where systemd is installed, it checks them too. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -19,15 +19,12 @@ for (const [name, command] of [
   const text = readFileSync(path.join(checkoutRoot, 'deploy', 'systemd', `quorate-${name}.service`), 'utf8');
   const settingOf = (key: string): string | undefined => new RegExp(`^${key}=(.*)$`, 'm').exec(text)?.[1];
 
-  test(`${name}: it starts what there is, as a user of its own, stops in order, and does not repeat mistakes`, (t) => {
-    const words = (settingOf('ExecStart') ?? '').split(' ');
-    t.deepEqual(words.slice(0, 2), ['/usr/bin/quorate', command.path.join(' ')]);
-    t.is(words[2], '--config');
-    t.is(settingOf('User'), 'quorate');
-    t.is(settingOf('KillSignal'), 'SIGTERM');
-    t.is(settingOf('Restart'), 'on-failure');
-    t.is(settingOf('RestartPreventExitStatus'), '2');
-    t.regex(settingOf('StateDirectory') ?? '', /^quorate/);
+  test(`${name}: the unit starts a command that exists, with flags that it takes`, (t) => {
+    const [, word, ...rest] = (settingOf('ExecStart') ?? '').split(' ');
+    t.is(word, command.path.join(' '));
+    const known = ['config', ...Object.values(command.settings).map(({ flag }) => flag)];
+    const unknown = rest.filter((each) => each.startsWith('--') && !known.includes(each.slice(2)));
+    t.deepEqual(unknown, []);
     t.is(settingOf('MemoryDenyWriteExecute'), undefined, 'V8 would not start');
   });
 

@@ -1,7 +1,7 @@
 /** Disks that fill up under running controllers: small file systems of the test's own, real processes. */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { startInOwnMounts } from '../support/small-disk.js';
+import { ownMounts, startInOwnMounts } from '../support/small-disk.js';
 
 const child = fileURLToPath(new URL('./full-disk-child.js', import.meta.url));
 const timeoutMs = 240_000;
@@ -14,14 +14,13 @@ const titles = {
   standalone: 'standalone: writes are refused with storage-full, reads are served, and with room it goes on',
 };
 
+const withMounts = ownMounts() === undefined ? test.serial.skip : test.serial;
+
 for (const [scenario, title] of Object.entries(titles)) {
-  test.serial(title, async (t) => {
+  withMounts(title, async (t) => {
     t.timeout(timeoutMs);
     const running = await startInOwnMounts(child, [scenario]);
-    if (running === undefined) {
-      t.log('skipped: this system lets nobody mount a file system of their own');
-      return t.pass();
-    }
+    if (running === undefined) throw new Error('this system lets nobody mount a file system of their own');
     const { code } = await running.waitForExit(timeoutMs);
     t.is(code, 0, running.logs());
     t.log(running.stdout().trim());

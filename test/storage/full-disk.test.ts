@@ -9,42 +9,45 @@ import { QuorateError } from '../../messaging/errors.js';
 import { toStorageError } from '../../node/storage/database.js';
 import { isNoRoom } from '../../node/storage/directory/files.js';
 import { Database } from '../../node/storage/sqlite.js';
+import { ownMounts } from '../support/small-disk.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const child = fileURLToPath(new URL('./full-child.js', import.meta.url));
+const namespace = ownMounts();
 const inNamespace = (command: string) =>
-  spawnSync('unshare', ['--map-root-user', '--mount', 'sh', '-c', command], { encoding: 'utf8', timeout: 50_000 });
+  spawnSync('unshare', [...(namespace ?? []), 'sh', '-c', command], { encoding: 'utf8', timeout: 50_000 });
+const withMounts = namespace === undefined ? test.skip : test;
 
-test('a full disk refuses writes with storage-full, loses nothing, serves reads, and goes on when there is room', (t) => {
-  const disk = join(temporaryDirectory('full'), 'disk');
-  mkdirSync(disk);
-  const mount = `mount -t tmpfs -o size=7m none '${disk}'`;
-  if (inNamespace(mount).status !== 0) {
-    t.log('skipped: this system lets nobody mount a file system of their own');
-    return t.pass();
-  }
-  const { status, stdout, stderr } = inNamespace(`${mount} && exec '${process.execPath}' '${child}' '${disk}'`);
-  t.is(status, 0, stderr);
-  const said = JSON.parse(stdout) as {
-    log: { written: number; code: string };
-    model: { written: number; code: string };
-    lastIndex: number;
-    readable: boolean;
-    entities: number;
-    snapshot: string;
-    after: number;
-    found: { lastIndex: number; damaged: number[]; entities: number };
-  };
-  t.is(said.log.code, 'storage-full');
-  t.is(said.model.code, 'storage-full');
-  t.true(said.log.written > 10);
-  t.is(said.lastIndex, said.log.written + 1, 'what was refused is not there');
-  t.is(said.entities, said.model.written);
-  t.true(said.readable);
-  t.is(said.snapshot, 'storage-full');
-  t.is(said.after, said.lastIndex + 1, 'the next write succeeds in the same process');
-  t.deepEqual(said.found, { lastIndex: said.after, damaged: [], entities: said.entities + 1 });
-});
+withMounts(
+  'a full disk refuses writes with storage-full, loses nothing, serves reads, and goes on when there is room',
+  (t) => {
+    const disk = join(temporaryDirectory('full'), 'disk');
+    mkdirSync(disk);
+    const mount = `mount -t tmpfs -o size=7m none '${disk}'`;
+
+    const { status, stdout, stderr } = inNamespace(`${mount} && exec '${process.execPath}' '${child}' '${disk}'`);
+    t.is(status, 0, stderr);
+    const said = JSON.parse(stdout) as {
+      log: { written: number; code: string };
+      model: { written: number; code: string };
+      lastIndex: number;
+      readable: boolean;
+      entities: number;
+      snapshot: string;
+      after: number;
+      found: { lastIndex: number; damaged: number[]; entities: number };
+    };
+    t.is(said.log.code, 'storage-full');
+    t.is(said.model.code, 'storage-full');
+    t.true(said.log.written > 10);
+    t.is(said.lastIndex, said.log.written + 1, 'what was refused is not there');
+    t.is(said.entities, said.model.written);
+    t.true(said.readable);
+    t.is(said.snapshot, 'storage-full');
+    t.is(said.after, said.lastIndex + 1, 'the next write succeeds in the same process');
+    t.deepEqual(said.found, { lastIndex: said.after, damaged: [], entities: said.entities + 1 });
+  },
+);
 
 test('a quota that is used up is a full disk, and a disk that fails is not', (t) => {
   // Node and SQLite have no name of their own for this error.

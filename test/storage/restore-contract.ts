@@ -175,13 +175,13 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     }
   });
 
-  test(title('a history is begun on a file, with a model of its own timeline, cluster and members'), async (t) => {
+  // A simulated disk cannot read the files of another one.
+  const onFiles = name === 'memory' ? test.skip : test;
+  onFiles(title('a history is begun on a file, with a model of its own timeline, cluster and members'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const setting = makeSetting('target');
-    // A file lies where its storage finds it: on a disk of files anywhere, in memory on the disk that it was written to.
-    const storage = name === 'memory' ? source : setting.storage();
-    if (name === 'memory') return t.pass('a memory disk has no other disks');
+    const storage = setting.storage();
     const { initialConfiguration } = await import('../../node/raft/index.js');
     const configuration = initialConfiguration(['n1']);
     await storage.initialise({

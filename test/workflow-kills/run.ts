@@ -14,18 +14,14 @@ const optionsOf: Readonly<Record<'cluster' | 'standalone' | 'older', ClusterOpti
 
 export interface RunOptions {
   readonly cells: readonly Cell[];
-  /** No cell is begun after this; default: all are. */
-  readonly budgetMs?: number;
   readonly onRow: (row: Row) => void;
 }
 
-export async function runCells({ cells, budgetMs = Number.POSITIVE_INFINITY, onRow }: RunOptions): Promise<void> {
+export async function runCells({ cells, onRow }: RunOptions): Promise<void> {
   const worlds = new Map<string, World>();
   let recover: RecoverWorld | undefined;
-  const beganAt = performance.now();
   try {
     for (const cell of cells) {
-      if (performance.now() - beganAt > budgetMs) return;
       const { workflow } = cell;
       if (workflow === 'recover') {
         recover ??= await RecoverWorld.start();

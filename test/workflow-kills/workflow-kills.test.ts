@@ -10,8 +10,6 @@ import type { Row } from './round.js';
 import { runCells } from './run.js';
 
 const dayMs = 86_400_000;
-/** No kill is begun after this. */
-const budgetMs = 5_000;
 const given = process.env['QUORATE_KILL_ROTATION'];
 
 test('every step and verification of every workflow has its kills', (t) => {
@@ -32,13 +30,12 @@ test.serial('killed at a step, an operation ends as done or is taken back, and w
   const rows: Row[] = [];
   await runCells({
     cells: selection(rotation),
-    budgetMs,
     onRow: (row) => {
       rows.push(row);
       t.log(`${nameOf(row.cell)}: ${row.outcome}`);
       t.deepEqual(row.problems, [], nameOf(row.cell));
     },
   });
-  t.true(rows.length > 0);
+  t.is(rows.length, cellNames.length, 'one kill of each workflow');
   t.log(summaryOf(rows));
 });

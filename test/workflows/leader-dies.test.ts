@@ -26,7 +26,6 @@ const restoreParameters: WorkflowParameters = {
   name: 'good.snapshot',
 };
 
-/** A leader that is the target hands over first, so its scenario includes that of a follower. */
 const scenarios: readonly Scenario[] = [
   { title: 'join', parameters: { workflow: 'join', node: 'x', role: 'voter' } },
   { title: 'join as a learner', onlyTheEnd: true, parameters: { workflow: 'join', node: 'x', role: 'learner' } },
@@ -38,6 +37,7 @@ const scenarios: readonly Scenario[] = [
       world.controller('x').rate = 0;
     },
   },
+  { title: 'remove of a follower of five', voters: five, parameters: { workflow: 'remove', node: 'c' } },
   { title: 'remove of the leader of five', voters: five, parameters: { workflow: 'remove', node: 'a' } },
   // Here a death may leave too few to go on: then it must stop before it makes things worse. Where the change is in the log
   // already when the leader dies, two voters of which one is dead are what is left, until that one comes back.
@@ -52,6 +52,11 @@ const scenarios: readonly Scenario[] = [
     parameters: { workflow: 'remove', node: 'a' },
     mayEndEarly: true,
     backAfterMs: 30_000,
+  },
+  {
+    title: 'replace of a follower of five',
+    voters: five,
+    parameters: { workflow: 'replace', node: 'c', with: 'x', role: 'voter' },
   },
   {
     title: 'replace of the leader of five',
@@ -77,6 +82,7 @@ const scenarios: readonly Scenario[] = [
       world.controller('x').rate = 0;
     },
   },
+  { title: 'demote of a follower of five', voters: five, parameters: { workflow: 'demote', node: 'c' } },
   { title: 'demote of the leader of five', voters: five, parameters: { workflow: 'demote', node: 'a' } },
   {
     title: 'promote',
