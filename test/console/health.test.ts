@@ -231,6 +231,14 @@ test('a member that is silent, or that the leader does not reach, costs a failur
   t.deepEqual(codes(hearing(n1, statusOf('n2'))), ['member-silent']);
 });
 
+test('a member that runs on the directory of its removed predecessor is named as such', (t) => {
+  const n1 = statusOf('n1', {
+    raft: { progress: [progressOf('n2'), progressOf('n3', { active: false, lastContactMs: 9_000 })] },
+  });
+  const { reasons } = judgeHealth(hearing(n1, statusOf('n2'), { ...statusOf('n3'), state: 'removed', raft: null }));
+  t.regex(reasons[0]?.sentence ?? '', /^n3 runs on an old data directory/);
+});
+
 test('one that the leader lost and that was not heard for two seconds is not said to speak', (t) => {
   const lost = statusOf('n1', {
     sequence: 2,

@@ -1,16 +1,18 @@
 /** The status board keeps the newest life of each controller, and notices two processes under one id. */
 import test from 'ava';
+import type { NodeStatus } from '../../messaging/index.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { StatusBoard } from '../../node/server/watch/status-board.js';
 import { nodeStatus } from '../workflows/world.js';
 
-function board(now = () => 0) {
+function board(now = () => 0, isReplaced?: (status: NodeStatus) => boolean) {
   const given = {
     connection: undefined as never,
     subjects: subjectsOf('test'),
     nodeId: 'a',
     onMismatch: () => undefined,
     onTwin: () => undefined,
+    isReplaced,
   };
   return new StatusBoard({ ...given, clock: { monotonicMs: now } as never });
 }
@@ -68,3 +70,20 @@ for (const [title, one, other] of [
     });
   }
 }
+
+test('an old directory of an id that was joined again is heard, and does not stand in for the new member', (t) => {
+  const heard = board(undefined, ({ generation }) => generation === undefined);
+  const told: (number | undefined)[] = [];
+  heard.onStatus(({ generation }) => told.push(generation));
+  heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });
+  heard.note(says({ incarnation: 9, startedAt: 900 }, 1));
+  t.deepEqual(told, [1, undefined]);
+  t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
+});
+
+test('the directory that joined under a removed id replaces the old one at once, even if its clock is behind', (t) => {
+  const heard = board();
+  heard.note(says({ incarnation: 9, startedAt: 900 }, 1));
+  heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });
+  t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
+});
