@@ -1,11 +1,11 @@
 /**
- * Carries out the plan of an import with many requests at a time; entities that others refer to come first. Each request has its
- * own id, and is repeated until its outcome is known. Existing entities count as done, so an interrupted import can simply be run
- * again.
+ * Carries out the plan of an import with many requests at a time; entities that others refer to come first. The requests are
+ * numbered under one id, so that they are undone together, and each is repeated until its outcome is known. Existing entities
+ * count as done, so an interrupted import can simply be run again.
  */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { newRequestId } from '../../messaging/identifiers.js';
+import { newRequestId, nthRequestId } from '../../messaging/identifiers.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { isSame, phasesOf, type Remark, type Wanted } from './plan.js';
 
@@ -40,10 +40,12 @@ export async function runImport(create: readonly Wanted[], options: RunImportOpt
   const tally = { imported: 0, existed: 0 };
   const refused: Remark[] = [];
   let failure: QuorateError | undefined;
+  const importId = newRequestId();
+  let sent = 0;
 
   const done = (): number => tally.imported + tally.existed + refused.length;
 
-  async function one(wanted: Wanted, requestId = newRequestId()): Promise<void> {
+  async function one(wanted: Wanted, requestId = nthRequestId(importId, ++sent)): Promise<void> {
     const before = done();
     try {
       const existed = await importOne(options, wanted, requestId);

@@ -3,6 +3,7 @@ import test from 'ava';
 import { runImport } from '../../console/import-export/run-import.js';
 import { QuorateError } from '../../messaging/errors.js';
 import type { ApiClient, Entity } from '../../messaging/index.js';
+import { commandIdOf } from '../../node/model/index.js';
 
 const wanted = ['a', 'b', 'c'].map((id) => {
   const about = { kind: 'service', id, name: id, tags: {}, spec: {} };
@@ -37,4 +38,15 @@ test('an import stops when nothing is answered, and says how to continue', async
   const error = await t.throwsAsync(runImport(wanted, { ...options, client }), { instanceOf: QuorateError });
   t.regex(error.message, /stopped after 0 of 3 entities/);
   t.regex(error.remedy, /same import again: it continues where it stopped/);
+});
+
+test('the changes of an import count as one command, so that they are undone together', async (t) => {
+  const ids: string[] = [];
+  const request = async (_verb: string, _params: unknown, { requestId }: { requestId: string }) => {
+    ids.push(requestId);
+    return { existed: false };
+  };
+  await runImport(wanted, { ...options, client: { request } as unknown as ApiClient });
+  t.is(new Set(ids).size, 3);
+  t.is(new Set(ids.map((requestId) => commandIdOf({ requestId }))).size, 1);
 });
