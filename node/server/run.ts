@@ -241,6 +241,7 @@ async function start(
     await controller.stop();
     await observer.close();
     await closeAll(connections);
+    await storage.endHashing();
     storage.close();
     log.info('stopped');
     settle?.resolve();

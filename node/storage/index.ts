@@ -130,6 +130,8 @@ export interface DirectoryStorage extends ControllerStorage {
   recover(request: RecoverRequest): Promise<Recovered>;
   /** Reads a snapshot file whole, in the worker thread. Rejects with `snapshot-invalid` or `newer-schema`. */
   verifySnapshot(path: string): Promise<SnapshotFile>;
+  /** Call this before the process exits: Node crashes if it ends a thread in the middle of a call to SQLite. */
+  endHashing(): Promise<void>;
   /** Describes a database that was deleted, replaced or mounted over since it was opened; null if there is none. */
   lostFile(): string | null;
   /** Number of snapshots written since the storage was opened. */
@@ -186,6 +188,8 @@ class FileStorage implements DirectoryStorage {
   readonly #directory: string;
   readonly #lock: DirectoryLock;
   readonly #worker = new StorageWorker();
+  readonly #hashing = new AbortController();
+  #lastHash = Promise.resolve();
   readonly #shelf: SnapshotShelf;
   readonly #openFiles = new OpenFiles();
   /** Runs exchanges of model and log one after the other. */
@@ -267,12 +271,17 @@ class FileStorage implements DirectoryStorage {
   prepareHash(): Promise<PreparedHash> {
     return new Promise((resolve, reject) => {
       const work = async (): Promise<void> => {
-        const prepared = await prepareInThread(join(this.#directory, modelFileName));
+        const prepared = await prepareInThread(join(this.#directory, modelFileName), this.#hashing.signal);
         resolve({ ...prepared, begin: () => this.#beginHash(prepared) });
         await prepared.result.catch(() => undefined);
       };
-      this.#worker.inTurn(work).catch(reject);
+      this.#worker.inTurn(() => (this.#lastHash = work().catch(reject))).catch(reject);
     });
+  }
+
+  endHashing(): Promise<void> {
+    this.#hashing.abort();
+    return this.#lastHash;
   }
 
   #beginHash(prepared: PreparedHash): boolean {

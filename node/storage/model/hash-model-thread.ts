@@ -2,7 +2,7 @@
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { modelHashes } from '../../model/hash.js';
+import { type HashedModel, modelHashes } from '../../model/hash.js';
 import { openReadOnly } from '../database.js';
 import { cell, command, type HashJob, type HashMessage, type ModelHash, readyMaxMs } from './hash-model.js';
 import { readerOf } from './model-store.js';
@@ -26,10 +26,22 @@ function hash(): ModelHash {
     if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It began too late.');
     if (meta === undefined) throw new QuorateError('not-a-member');
     giveWay();
-    return { position: meta.position, ...modelHashes(model) };
+    return { position: meta.position, ...modelHashes(untilAbandoned(model)) };
   } finally {
     database.close();
   }
+}
+
+function untilAbandoned(model: HashedModel): HashedModel {
+  const wanted = (): HashedModel => {
+    if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It was abandoned.');
+    return model;
+  };
+  return {
+    ...model,
+    list: (kind, page) => wanted().list(kind, page),
+    journalAfter: (index, limit) => wanted().journalAfter(index, limit),
+  };
 }
 
 /** Lets writes go first when processors are short. Only Linux sets the priority of a single thread. */

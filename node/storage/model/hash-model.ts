@@ -43,9 +43,12 @@ export type HashMessage =
   | { readonly type: 'hashed'; readonly hash: ModelHash }
   | { readonly type: 'failed'; readonly error: WireError };
 
-/** Resolves when the thread has the model open. */
-export function prepareInThread(modelPath: string): Promise<PreparedHash> {
+/** Resolves when the thread has the model open. `signal` makes the thread give up within one page of the model. */
+export function prepareInThread(modelPath: string, signal: AbortSignal): Promise<PreparedHash> {
+  if (signal.aborted) return Promise.reject(new QuorateError('timeout', 'The controller is stopping.'));
   const shared = new Int32Array(new SharedArrayBuffer(8));
+  const abandon = (): void => tell(shared, 'abandon');
+  signal.addEventListener('abort', abandon);
   const job: HashJob = { modelPath, shared };
   const worker = new Worker(new URL('./hash-model-thread.js', import.meta.url), { workerData: job });
   return new Promise((resolve, reject) => {
@@ -53,14 +56,13 @@ export function prepareInThread(modelPath: string): Promise<PreparedHash> {
       worker.on('message', (message: HashMessage) => {
         if (message.type === 'hashed') settle(message.hash);
         if (message.type === 'failed') fail(QuorateError.fromWire(message.error));
-        if (message.type === 'ready')
-          resolve({ begin: () => begin(shared), abandon: () => tell(shared, 'abandon'), result });
+        if (message.type === 'ready') resolve({ begin: () => !signal.aborted && begin(shared), abandon, result });
       });
       worker.once('error', fail);
       // After a message this changes nothing.
       worker.once('exit', (code) => fail(new QuorateError('internal', `the hashing thread ended with code ${code}`)));
     });
-    result.catch(reject);
+    void result.catch(reject).then(() => signal.removeEventListener('abort', abandon));
   });
 }
 
