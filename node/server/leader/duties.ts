@@ -201,7 +201,7 @@ export class LeaderDuties {
       // A new leader also reports the first answer of each member, because an earlier leader may have reported it as away.
       if (was === isConnected || (isConnected && !progress.everHeard)) continue;
       this.#connected.set(id, isConnected);
-      if (was === false) this.#modelWatch.membersChanged();
+      if (was === false) this.#modelWatch.returned(id);
       const peers = [{ id }];
       const message = was === undefined ? `${id} follows ${nodeId}` : `${id} answers again`;
       if (isConnected) events.cluster('peer.connected', { peers, message });

@@ -10,6 +10,7 @@ import type { NoteStore } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
+import { UnverifiedMembers } from './unverified-members.js';
 
 export interface ModelWatchOptions {
   readonly clock: Clock;
@@ -36,9 +37,11 @@ export class ModelWatch {
   #isAskedAgain = false;
   /** Members whose alarm `voted-after-loss` has led to a comparison. */
   readonly #suspects = new Set<string>();
+  readonly #unverified: UnverifiedMembers;
 
   constructor(options: ModelWatchOptions) {
     this.#options = options;
+    this.#unverified = new UnverifiedMembers(options.clock, this.#soonMs);
     const { modelsDiffer } = options.notes.notes();
     if (modelsDiffer !== undefined) this.#raise(modelsDiffer);
   }
@@ -46,6 +49,7 @@ export class ModelWatch {
   /** As leader. */
   start(): void {
     this.stop();
+    this.#unverified.forgetOld();
     this.#next(this.#isAlarmed ? 0 : this.#soonMs);
   }
 
@@ -62,9 +66,17 @@ export class ModelWatch {
     if (this.#isAlarmed) this.compareNow();
   }
 
+  /** A member that was away answers the leader again. */
+  returned(node: string): void {
+    this.#unverified.add(node);
+  }
+
   /** Takes the status of every member, also while this controller does not lead. */
-  heard({ node, raft, alarms }: NodeStatus): void {
+  heard(status: NodeStatus): void {
+    const { node, raft, alarms } = status;
     const leads = this.#cancel !== undefined;
+    this.#unverified.heard(status);
+    if (!this.#comparing && this.#unverified.isDue(status)) this.compareNow();
     const found = node === this.#options.nodeId ? undefined : alarms.find(({ code }) => code === alarmKey);
     if (found !== undefined && !leads && raft?.role === 'leader') this.#clear();
     if (found !== undefined && leads && !this.#isAlarmed) {
@@ -94,8 +106,9 @@ export class ModelWatch {
       const members = this.#options.members();
       this.#comparing = true;
       this.#isAskedAgain = false;
-      const compared = members.length < 2 ? Promise.resolve(this.#clear()) : this.#compare(members, cancel);
-      void compared.finally(() => {
+      const ended = this.#unverified.comparing();
+      void this.#compare(members, cancel).then((missed) => {
+        ended(missed);
         this.#comparing = false;
         // The comparison was stopped or restarted meanwhile, so this run ends.
         if (this.#cancel !== cancel) return;
@@ -106,15 +119,22 @@ export class ModelWatch {
     this.#cancel = cancel;
   }
 
-  async #compare(members: readonly string[], cancel: () => void): Promise<void> {
+  /** Returns the members that could not be compared. */
+  async #compare(members: readonly string[], cancel: () => void): Promise<readonly string[]> {
     const { compare, log } = this.#options;
     try {
+      if (members.length < 2) {
+        this.#clear();
+        return [];
+      }
       const comparison = await compare(members);
       if (this.#cancel === cancel) this.#judge(comparison);
+      return comparison.missing.map(({ node }) => node);
     } catch (error) {
       log.warn('models-not-compared', 'the models of the members could not be compared', {
         error: error instanceof Error ? error.message : String(error),
       });
+      return members;
     }
   }
 
@@ -139,7 +159,7 @@ export class ModelWatch {
       remedy:
         agreeing.length === 0
           ? 'Find out which model is right with `quorate model list KIND`. Then remove the member with the wrong one.'
-          : `Start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${differing[0]} NEW\`.`,
+          : `Save its model, which may hold writes that the others lost: \`quorate snapshot create --node ${differing[0]}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${differing[0]} NEW\`.`,
     });
     if (!isNews) return;
     log.error('models-differ', 'members hold different models', { found: message, index: position.index });

@@ -1,0 +1,68 @@
+/**
+ * Members whose model may have changed unseen since it was last compared: they were restarted, were away, or received lost
+ * entries again. A disk that was rolled back leaves no other trace if its member was restarted before the others returned.
+ */
+import { isRecovering } from '../../../messaging/health/voters.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Clock } from '../../cluster/clock.js';
+
+/** The pause after a comparison, as a multiple of its duration, so that a flapping member causes little hashing. */
+const pauseFactor = 3;
+/** The delay for a member that a comparison has missed. It doubles with each further miss. */
+const firstRetryMs = 1_000;
+
+interface Due {
+  /** Monotonic time from which the member needs a comparison. */
+  readonly atMs: number;
+  readonly misses: number;
+}
+
+export class UnverifiedMembers {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #pauseMaxMs: number;
+  readonly #incarnations = new Map<string, number>();
+  #due = new Map<string, Due>();
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, pauseMaxMs: number) {
+    this.#clock = clock;
+    this.#pauseMaxMs = pauseMaxMs;
+  }
+
+  add(node: string): void {
+    this.#due.set(node, { atMs: this.#clock.monotonicMs(), misses: 0 });
+  }
+
+  heard(status: NodeStatus): void {
+    const { node, incarnation, held } = status;
+    const hasRestartedWithData = this.#incarnations.get(node) !== incarnation && (held?.entities ?? 0) > 0;
+    this.#incarnations.set(node, incarnation);
+    if (hasRestartedWithData || isRecovering(status)) this.add(node);
+  }
+
+  /** Whether the member with this status needs a comparison, and can take part in one now. */
+  isDue(status: NodeStatus): boolean {
+    const due = this.#due.get(status.node);
+    if (due === undefined || status.raft?.leader == null || isRecovering(status)) return false;
+    return this.#clock.monotonicMs() >= Math.max(due.atMs, this.#pausedUntilMs);
+  }
+
+  /** For a new leader: its predecessor has dealt with all but the recent reasons. */
+  forgetOld(): void {
+    const oldMs = this.#clock.monotonicMs() - this.#pauseMaxMs;
+    this.#due = new Map([...this.#due].filter(([, { atMs }]) => atMs > oldMs));
+  }
+
+  /** Call this when a comparison begins, and the returned function with the members that it has missed. */
+  comparing(): (missed: readonly string[]) => void {
+    const [covered, beganMs] = [this.#due, this.#clock.monotonicMs()];
+    this.#due = new Map();
+    return (missed) => {
+      const nowMs = this.#clock.monotonicMs();
+      this.#pausedUntilMs = nowMs + Math.min(this.#pauseMaxMs, (nowMs - beganMs) * pauseFactor);
+      for (const [node, { misses }] of covered)
+        if (missed.includes(node) && !this.#due.has(node))
+          this.#due.set(node, { atMs: nowMs + firstRetryMs * 2 ** misses, misses: misses + 1 });
+    };
+  }
+}
