@@ -174,7 +174,7 @@ function survivorOf(status: NodeStatus): Survivor[] {
       applied: raft?.applied ?? position?.index ?? 0,
       timeline: position?.timeline ?? null,
       leader: raft?.leader ?? null,
-      logWhole: !isRecovering(status),
+      logWhole: !isRecovering(status) && !status.alarms.some(({ code }) => code === 'voted-after-loss'),
       entities: held?.entities ?? null,
       lastChangeAt: held?.lastChangeAt ?? null,
       lacks: 0,

@@ -211,7 +211,7 @@ export const recoverSchema = z.object({
       applied: z.int(),
       timeline: timelineSchema.nullable(),
       leader: z.string().nullable(),
-      /** False if damaged entries were dropped from the log and not received again. */
+      /** False if acknowledged entries may be missing: damaged ones were dropped, or the directory is a copy. */
       logWhole: z.boolean(),
       /** Number of entities in the controller's model; null: an older version does not report it. */
       entities: z.int().nullable(),

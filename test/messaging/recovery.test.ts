@@ -166,3 +166,25 @@ test('a member that dropped damaged entries may have acknowledged them: then nob
     'four whole logs hold every write that a majority had',
   );
 });
+
+const three = ['n1', 'n2', 'n3'];
+const alarmed = (code: string, status: NodeStatus): NodeStatus => ({
+  ...status,
+  alarms: [{ code, severity: 'warning', message: code, remedy: 'none', since: 0 }],
+});
+
+test('a member on a copy of its directory is no part of a quorum while another member is absent', (t) => {
+  const obstacle = (...statuses: readonly NodeStatus[]) => viewOfRecovery(statuses).obstacle?.code;
+  const copy = (node: string, learners: readonly string[] = []) =>
+    alarmed('past-lost', holding(node, { voters: three, learners }));
+  t.is(obstacle(holding('n1', { voters: three }), copy('n2')), undefined);
+  t.is(obstacle(...three.map((node) => copy(node))), 'quorum-present', 'they fill each other up');
+  t.is(obstacle(...three.map((node) => copy(node, ['n4']))), undefined, 'they wait for the learner');
+});
+
+test('no write is promised to survive on a member that went back in time', (t) => {
+  for (const code of ['past-lost', 'voted-after-loss']) {
+    const view = viewOfRecovery([holding('n1', { voters: three }), alarmed(code, holding('n2', { voters: three }))]);
+    t.regex(view.survivors.flatMap((chosen) => mayBeLost(view, chosen))[0] ?? '', /only on n3 are lost/, code);
+  }
+});

@@ -29,6 +29,7 @@ import type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge } from './facts.j
 import { sizeOf } from './files.js';
 import { isDirectoryLocked } from './lock.js';
 import { modelFileName, raftFileName } from './names.js';
+import { isCopied } from './origin.js';
 import { pendingReset } from './reset.js';
 
 export type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge };
@@ -157,6 +158,7 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
     standalone,
     pendingInstall,
     debt: row('debt') ?? null,
+    isCopy: isCopied(database.name, row('origin'), row('writeMark')),
     droppable: [],
     damage,
   };

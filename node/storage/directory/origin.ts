@@ -3,6 +3,8 @@
  * creation. A file moved within a file system, or a volume attached elsewhere, keeps it.
  */
 import { statSync, utimesSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { type StoredMark, WriteMark } from './write-mark.js';
 
 export interface Origin {
   readonly inode: string;
@@ -20,9 +22,12 @@ export function originOf(path: string): Origin | null {
 }
 
 /**
- * The inode proves nothing: some file systems renumber their files at each mount, and others give a deleted file's number to
- * its copy. It is stored for earlier versions.
+ * Whether raft.db, which stores `noted` and `mark`, is a copy or was overwritten with one. Changes nothing. The inode proves
+ * nothing: some file systems renumber their files at each mount, and others give a deleted file's number to its copy. It is
+ * stored for earlier versions.
  */
-export function isCopyOf(found: Origin | null, noted: Origin | undefined): boolean {
-  return found !== null && noted !== undefined && found.bornAt !== noted.bornAt;
+export function isCopied(path: string, noted: Origin | undefined, mark: StoredMark | undefined): boolean {
+  if (new WriteMark(dirname(path)).showsCopy(mark)) return true;
+  const { birthtimeNs } = statSync(path, { bigint: true });
+  return noted !== undefined && birthtimeNs !== 0n && String(birthtimeNs) !== noted.bornAt;
 }

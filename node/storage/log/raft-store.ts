@@ -12,7 +12,7 @@ import { invariant } from '../../raft/invariant.js';
 import type { Entry, HardState, Index, KnownPast, LogDebt, Term } from '../../raft/types.js';
 import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';
 import { sizeOf } from '../directory/files.js';
-import { isCopyOf, originOf } from '../directory/origin.js';
+import { isCopied, originOf } from '../directory/origin.js';
 import { type StoredMark, WriteMark } from '../directory/write-mark.js';
 import { raftSchema } from '../schema.js';
 import type { BackgroundSync, CompactionPoint, Identity, PersistBatch, RaftStore, RemovedMark } from '../types.js';
@@ -226,8 +226,7 @@ export class SqliteRaftStore implements RaftStore {
 
   /** Whether the directory was copied or restored from a backup since it was last opened. */
   isCopy(): boolean {
-    const isOverwritten = new WriteMark(dirname(this.#path)).showsCopy(this.#state.get('writeMark'));
-    return isOverwritten || isCopyOf(originOf(this.#path), this.#state.get('origin'));
+    return isCopied(this.#path, this.#state.get('origin'), this.#state.get('writeMark'));
   }
 
   /** Stores the identity of this file, for the next check. */
@@ -236,7 +235,8 @@ export class SqliteRaftStore implements RaftStore {
     const file = new WriteMark(dirname(this.#path));
     const stored = file.open(this.#state.get('writeMark'), origin !== null);
     this.#write(() => {
-      if (origin !== null) this.#state.put('origin', origin);
+      if (origin === null) this.#state.delete('origin');
+      else this.#state.put('origin', origin);
       this.#state.put('writeMark', stored);
     });
     file.follow(stored);

@@ -33,15 +33,15 @@ export async function recoverOffline(
   const owner = { node: given.id ?? given.node, cluster: given.owner, fromRemoved: given.fromRemoved };
   const held = examineForRecovery(first, owner);
   const { node, lastIndex } = held;
-  // A missing or damaged log may have held acknowledged entries that the model does not contain.
-  const { identity, debt, droppable } = first.raft;
-  const isLogWhole = identity !== null && debt === null && droppable.length === 0;
+  // A missing, damaged or copied log may lack acknowledged entries.
+  const { identity, debt, droppable, isCopy } = first.raft;
+  const isLogWhole = identity !== null && debt === null && droppable.length === 0 && isCopy !== true;
   const { view, survivor } = aloneWith(held, storage.modelFiguresOf(directory), isLogWhole);
   const losses = [
     ...(isLogWhole
       ? mayBeLost(view, survivor)
       : [
-          `The log of ${node} is missing or incomplete: acknowledged writes after index ${lastIndex} are lost. Their number is unknown.`,
+          `The log of ${node} is missing, incomplete or a copy: any acknowledged writes after index ${lastIndex} are lost. Their number is unknown.`,
         ]),
     'No other controller was asked. Check that this cluster has no leader, and that no other survivor has a higher last term, or the same last term and a higher last index.',
   ];
