@@ -21,6 +21,8 @@ export interface ClusterOptions {
   readonly standalone?: boolean;
   /** Only n1 begins the cluster, leads it, and the others are joined one by one. Takes twice as long. */
   readonly joined?: boolean;
+  /** A single controller gets `--bootstrap-expect 1` at every start, instead of `--bootstrap`. */
+  readonly founding?: boolean;
   /** Number of routers, named r1, r2, …; default 0. */
   readonly routers?: number;
   /** Address of running NATS servers, separated by commas. Default: a new server, which is stopped with the cluster. */
@@ -213,15 +215,22 @@ class RunningCluster implements TestCluster {
       await Promise.all(Array.from({ length: routers }, (_, index) => this.startRouter(`r${index + 1}`)));
       return;
     }
+    const isAlone = controllers === 1 && this.options.founding !== true;
     // The first release knows no other way.
-    const joined = this.options.joined === true || this.options.launch?.main !== undefined || controllers === 1;
+    const joined = this.options.joined === true || this.options.launch?.main !== undefined || isAlone;
     await (joined ? this.#joinOneByOne(ids) : this.#beginTogether(ids));
     await this.agrees();
     await Promise.all(Array.from({ length: routers }, (_, index) => this.startRouter(`r${index + 1}`)));
   }
 
   async #beginTogether(ids: readonly string[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.#startController(id, [], ['--bootstrap-expect', String(ids.length)])));
+    const expect = ['--bootstrap-expect', String(ids.length)];
+    const [always, once] = this.options.founding === true ? [expect, []] : [[], expect];
+    await Promise.all(ids.map((id) => this.#startController(id, always, once)));
+    // Saves the seconds for which the first founder would listen for routers. It is refused if the cluster has begun.
+    const [first = ''] = ids;
+    await this.#untilHeard(first, ({ state }) => state !== 'starting', `${first} to start`);
+    await this.api.request('cluster.bootstrap', {}, { node: first }).catch(() => undefined);
     await this.waitUntil(
       (all) => ids.every((id) => all.get(id)?.state === 'member'),
       'all to be members',
