@@ -210,7 +210,8 @@ export const logCodes = {
   'models-differ': {
     level: 'error',
     meaning: 'Members have different models at the same position.',
-    remedy: 'Find the member in the minority with `quorate verify`, and replace it: docs/operations.md.',
+    remedy:
+      'Find the member in the minority with `quorate verify`, save its model, and replace it: docs/operations.md.',
   },
   // storage
   'storage-full': {

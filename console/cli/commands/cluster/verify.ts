@@ -91,7 +91,7 @@ export const verifyCommand = defineCommand({
         remedy:
           agreeing.length === 0
             ? undefined
-            : `Start a blank controller under a new id, NEW, and let it take that place: ${listed(differing.map((id) => `\`quorate members replace ${id} NEW\``))}.`,
+            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create --node ${differing[0]}\`. Then start a blank controller under a new id, NEW, and let it take that place: ${listed(differing.map((id) => `\`quorate members replace ${id} NEW\``))}.`,
       });
     });
   },

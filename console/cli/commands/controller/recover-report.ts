@@ -57,7 +57,7 @@ export function mayBeLost(view: RecoveryView, chosen: Survivor, now = Date.now()
       );
     if (damaged.length > 0)
       sentences.push(
-        `The log of ${listed(damaged)} may lack acknowledged writes: damaged entries were dropped, or the directory is an older copy.`,
+        `The log of ${listed(damaged)} may lack acknowledged writes: damaged entries were dropped, or the directory is an older copy. Any absent member, even a learner, may hold them.`,
       );
   }
   const beyond = chosen.lastIndex - chosen.commit;
