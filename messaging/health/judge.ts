@@ -282,7 +282,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} lost log entries, and may not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `Start ${inOrder(awaited)}. If that is impossible for good, run \`quorate recover\` in a shell.`,
+      remedy: `Start ${inOrder(awaited)} on the original data. If that is lost for good, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;

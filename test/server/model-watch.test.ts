@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { NodeStatus } from '../../messaging/index.js';
 import { type Clock, systemClock } from '../../node/cluster/clock.js';
+import { hasDiverged } from '../../node/server/leader/diverged-log.js';
 import { ModelWatch, type ModelWatchOptions } from '../../node/server/leader/model-comparison.js';
 import { createLog } from '../../node/server/log/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
@@ -118,4 +119,17 @@ test('a new leader takes the alarm over, and ends it only when all members agree
   hashes['n3'] = 'a';
   await time.pass(30_000);
   t.false(isAlarmed());
+});
+
+test('a follower has diverged if it has committed an entry that its leader lacks', (t) => {
+  const leader = { id: 'n1', term: 5, lastIndex: 12, commit: 11 };
+  const log = { term: (index: number) => (index < 5 ? undefined : index <= 8 ? 2 : 5) };
+  const diverged = (lastIndex: number, lastTerm: number, more = {}) =>
+    hasDiverged({ leader: 'n1', term: 5, lastIndex, lastTerm, commit: lastIndex, ...more } as never, leader, log);
+  t.true(diverged(13, 3), 'beyond the end');
+  t.true(diverged(10, 3), 'another entry at that index');
+  t.false(diverged(8, 2), 'only behind');
+  t.false(diverged(3, 1), 'behind the compaction point');
+  t.false(diverged(13, 3, { commit: 8 }), 'an uncommitted tail');
+  t.false(diverged(13, 6, { term: 6 }), 'this leader is outdated');
 });

@@ -17,6 +17,7 @@ import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
 import { isActive } from '../publish/status.js';
 import type { StatusBoard } from '../watch/status-board.js';
+import { hasDiverged } from './diverged-log.js';
 import { GateKeeper } from './gate-keeper.js';
 import { ModelWatch, type ModelWatchOptions } from './model-comparison.js';
 
@@ -214,7 +215,11 @@ export class LeaderDuties {
     const meta = storage.model.meta();
     if (meta === undefined) return;
     const { voters, learners } = meta.configuration;
+    const own = this.#options.replica.status();
     for (const { status, heardAtMs } of board.all()) {
+      const isOfThisLog = status.clusterId === meta.clusterId && status.logTimeline?.id === meta.logTimeline.id;
+      if (own?.role === 'leader' && isOfThisLog && hasDiverged(status.raft, own, storage.raft))
+        this.#modelWatch.diverged(status.node, meta.position);
       const isForeign =
         status.clusterId !== null &&
         status.clusterId !== meta.clusterId &&

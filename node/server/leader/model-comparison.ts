@@ -4,6 +4,7 @@
  * over, so that neither a restart nor an election makes the cluster look healthy.
  */
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
+import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../cluster/clock.js';
 import type { NoteStore } from '../../storage/index.js';
@@ -69,6 +70,13 @@ export class ModelWatch {
   /** A member that was away answers the leader again. */
   returned(node: string): void {
     this.#unverified.add(node);
+  }
+
+  /** The member holds committed entries that this leader lacks. */
+  diverged(node: string, position: Position): void {
+    if (this.#isAlarmed || !this.#options.members().includes(node)) return;
+    const message = `${node} holds acknowledged writes that the leader lacks: another member's disk went back in time`;
+    this.#report({ message, remedy: saveAndReplace(node) }, [node], position);
   }
 
   /** Takes the status of every member, also while this controller does not lead. */
@@ -139,7 +147,7 @@ export class ModelWatch {
   }
 
   #judge(comparison: ModelComparison): void {
-    const { notes, events, log } = this.#options;
+    const { log } = this.#options;
     const { position, groups, missing } = comparison;
     // No comparison was possible, so the last result still counts.
     if (position === null) return;
@@ -153,14 +161,18 @@ export class ModelWatch {
       agreeing.length === 0
         ? `${differing.join(' and ')} hold different models, and no majority says which is right`
         : `the model of ${differing.join(' and ')} differs from that of ${agreeing.join(' and ')}`;
+    const remedy =
+      agreeing.length === 0
+        ? 'Find out which model is right with `quorate model list KIND`. Then remove the member with the wrong one.'
+        : saveAndReplace(differing[0] ?? '');
+    this.#report({ message, remedy }, differing, position);
+  }
+
+  #report(found: Pick<Alarm, 'message' | 'remedy'>, differing: readonly string[], position: Position): void {
+    const { notes, events, log } = this.#options;
+    const { message } = found;
     const isNews = notes.notes().modelsDiffer?.message !== message;
-    this.#raise({
-      message,
-      remedy:
-        agreeing.length === 0
-          ? 'Find out which model is right with `quorate model list KIND`. Then remove the member with the wrong one.'
-          : `Save its model, which may hold writes that the others lost: \`quorate snapshot create --node ${differing[0]}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${differing[0]} NEW\`.`,
-    });
+    this.#raise(found);
     if (!isNews) return;
     log.error('models-differ', 'members hold different models', { found: message, index: position.index });
     events.cluster('model.differs', { position, message, peers: differing.map((id) => ({ id })) });
@@ -176,4 +188,8 @@ export class ModelWatch {
     if (this.#isAlarmed) this.#options.notes.note({ modelsDiffer: undefined });
     this.#options.alarms.clear(alarmKey);
   }
+}
+
+function saveAndReplace(node: string): string {
+  return `Save its model, which may hold writes that the others lost: \`quorate snapshot create --node ${node}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${node} NEW\`.`;
 }

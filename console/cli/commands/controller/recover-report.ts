@@ -126,7 +126,7 @@ export function afterwards(out: Output, node: string, { removed, uncommittedKept
     `the previous state is in ${backup} on ${node}`,
     removed.length === 0
       ? ''
-      : `${listed(removed)} cannot come back with their data: reset each directory (quorate reset), start it, and join it (quorate members join)`,
+      : `${listed(removed)} cannot come back with the old data: reset each directory (quorate reset), start it, and join it (quorate members join)`,
   ];
   return lines
     .filter((line) => line !== '')
