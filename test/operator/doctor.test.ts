@@ -62,8 +62,7 @@ async function examine(directory: string, ...more: readonly string[]): Promise<T
 }
 
 /** Changes a copy of a directory as a failing disk or a careless hand would. */
-function damaged(directory: string, file: 'raft.db' | 'model.db', statement: string): string {
-  const copy = copyOf(directory);
+function damaged(directory: string, file: 'raft.db' | 'model.db', statement: string, copy = copyOf(directory)): string {
   const database = new Database(join(copy, file));
   if (database.prepare(statement).run().changes === 0) throw new Error(`nothing was damaged by ${statement}`);
   database.close();
@@ -167,7 +166,10 @@ test('where nobody else holds the model it says how to go on with what is whole,
   const confirmed = ['--yes', '--i-understand', 'n1'];
 
   // The log is damaged: the model goes on, with what it holds; also where a start would refuse the log.
-  const spoilt = damaged(directory, 'raft.db', `${spoil} = (SELECT min(idx) FROM entries)`);
+  const own = copyOf(directory);
+  // A recovery promises nothing about a copy until a controller has opened it.
+  openStorage({ directory: own, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 0 }).close();
+  const spoilt = damaged(directory, 'raft.db', `${spoil} = (SELECT min(idx) FROM entries)`, own);
   const [recover = '', withoutLog = ''] = await commandsOf(spoilt, 'raft.db');
   t.regex(await paste(recover, ...confirmed), /No acknowledged write is lost: no voter is missing/);
   t.deepEqual((await examine(spoilt)).named('fail'), []);

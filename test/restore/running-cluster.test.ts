@@ -60,7 +60,7 @@ test('quorate restore: from a file in hand and from a controller; what it asks, 
   t.is(plan.confirmation, cluster.name);
   t.is(
     plan.findings.find(({ check }) => check === 'what-is-lost')?.sentence,
-    'Restores 1, changes 1, deletes 4 (6 services)',
+    'Restores 1, changes 1, deletes 4 (6 services); the journal is cleared, so earlier changes cannot be undone and their request ids are forgotten',
   );
   t.is((await servicesOf(cluster, follower)).length, 6);
 

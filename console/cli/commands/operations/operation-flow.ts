@@ -2,10 +2,12 @@
  * Runs an operation from the command line: shows the plan and its checks, asks for confirmation, starts it and follows its
  * progress. The operation runs on the controllers, so killing this process does not affect it.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { plural } from '../../../presentation/format.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
@@ -215,7 +217,7 @@ async function afterwards(client: Session['client'], { id, parameters }: Operati
       const name = `before-restore-${id}.snapshot`;
       const members = (await client.collectStatus(collectMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
-      return backup === undefined ? [] : [`To undo it: quorate restore ${name} --node ${backup.node}`];
+      return backup === undefined ? [] : [`To undo it: quorate restore ${shellWord(name)} --node ${backup.node}`];
     }
     case 'migrate': {
       const blank = (await client.collectStatus(collectMs)).filter(({ state }) => state === 'blank');
