@@ -24,7 +24,7 @@ import {
   openStorage,
 } from '../storage/index.js';
 import { answerAsNatsService } from './api/nats-service.js';
-import type { Connections } from './common/index.js';
+import type { Connections } from './context/index.js';
 import type { ControllerConfig } from './config.js';
 import { type Beginning, Controller } from './controller/index.js';
 import { createLog, type Log } from './log/index.js';

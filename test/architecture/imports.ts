@@ -18,7 +18,7 @@ export interface Direction {
 
 /** The rooms of `node/server`, from the bottom up. Each may import those before it. */
 const serverRooms = [
-  ...['log', 'limits', 'config', 'routers', 'publish', 'common', 'watch', 'replica', 'history', 'operations'],
+  ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'operations'],
   ...['leader', 'start', 'api', 'observe', 'controller', 'run'],
 ].map((room) => `node/server/${room}`);
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/cluster', 'node/workflows'];

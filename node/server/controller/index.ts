@@ -8,8 +8,8 @@ import type { NodeState } from '../../../messaging/schemas/status.js';
 import type { Member } from '../../cluster/member.js';
 import { dropDamagedTail } from '../../storage/log/lost-past.js';
 import { answerPeer } from '../api/peers.js';
-import { type CommonParts, type ControllerOptions, clientOf } from '../common/index.js';
-import type { ControllerState } from '../common/state.js';
+import { type Context, type ControllerOptions, clientOf } from '../context/index.js';
+import type { ControllerState } from '../context/state.js';
 import { SenderLimits } from '../limits/senders.js';
 import type { ConnectionName, ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
@@ -45,7 +45,7 @@ const listenMs = 500;
 
 export class Controller {
   readonly #parts: Parts;
-  readonly #common: CommonParts;
+  readonly #context: Context;
   readonly #state: ControllerState;
   readonly #status: StatusPublisher;
   readonly #watches: Watches;
@@ -63,10 +63,10 @@ export class Controller {
       pause: () => this.#pause(),
       resume: (outcome) => this.#resume(outcome),
     });
-    const { common, watches, replica, services } = this.#parts;
-    this.#common = common;
-    this.#state = common.state;
-    this.#status = common.status;
+    const { context, watches, replica, services } = this.#parts;
+    this.#context = context;
+    this.#state = context.state;
+    this.#status = context.status;
     this.#watches = watches;
     this.#replica = replica;
     this.#services = services;
@@ -75,8 +75,8 @@ export class Controller {
   /** Begins to serve. @throws QuorateError `cluster-exists`, `id-in-use` */
   async start(how: Beginning): Promise<void> {
     await refuseToBeTwin(this.#beginningSources());
-    const limits = new SenderLimits({ ...peerLimits, now: () => this.#common.clock.monotonicMs() });
-    this.#common.transport.answer(async (from, verb, body) => {
+    const limits = new SenderLimits({ ...peerLimits, now: () => this.#context.clock.monotonicMs() });
+    this.#context.transport.answer(async (from, verb, body) => {
       const retryAfterMs = verb === 'snapshot.chunk' ? 0 : limits.take(from);
       if (retryAfterMs > 0) throw new QuorateError('overloaded', undefined, { details: { retryAfterMs } });
       return answerPeer(this.#parts.peerSources(), from, verb, body);
@@ -124,15 +124,15 @@ export class Controller {
     if (this.#state.now === 'blank' || this.#state.now === 'member') this.#parts.founding.start();
     this.#parts.api.start();
     void this.#parts.backups?.start();
-    this.#common.events.started(this.#parts.history.lastRun);
+    this.#context.events.started(this.#parts.history.lastRun);
     this.#status.now();
   }
 
   /** Hands leadership over if possible, then stops all parts. The caller closes the connections. */
   async stop(): Promise<void> {
     this.#state.now = 'stopping';
-    const { nodeId } = this.#common.config;
-    this.#common.events.cluster('controller.stopped', { peers: [{ id: nodeId }], message: `${nodeId} was stopped` });
+    const { nodeId } = this.#context.config;
+    this.#context.events.cluster('controller.stopped', { peers: [{ id: nodeId }], message: `${nodeId} was stopped` });
     this.#parts.backups?.stop();
     this.#parts.founding.stop();
     await this.handOver();
@@ -143,7 +143,7 @@ export class Controller {
     this.#watches.stop();
     this.#stopMember();
     this.#parts.history.stop();
-    this.#common.transport.close();
+    this.#context.transport.close();
   }
 
   /**
@@ -160,8 +160,8 @@ export class Controller {
       return void setImmediate(() => this.#renewIncarnation());
     }
     // Missing files may first show as another error, for example in a compaction.
-    const lost = this.#common.storage.lostFile();
-    if (lost === null && failure.code !== 'damaged') return this.#common.onFatal(error);
+    const lost = this.#context.storage.lostFile();
+    if (lost === null && failure.code !== 'damaged') return this.#context.onFatal(error);
     if (this.#state.now === 'damaged' || this.#state.now === 'stopping') return;
     // A removed controller has nothing to keep.
     if (lost !== null && this.#state.now === 'removed') return this.#replica.member?.stop();
@@ -184,7 +184,7 @@ export class Controller {
 
   /** Starts the member again, in a life later than the one that an earlier process with a wrong clock has left behind. */
   #renewIncarnation(): void {
-    const { storage, log } = this.#common;
+    const { storage, log } = this.#context;
     if (this.#replica.member === undefined) return;
     this.#stopMember();
     storage.raft.renewIncarnation();
@@ -199,12 +199,12 @@ export class Controller {
   #liveWithDamage(failure: QuorateError, before: NodeState): void {
     this.#stopMember();
     try {
-      if (before === 'member' && dropDamagedTail(this.#common.storage, failure)) {
-        this.#common.log.warn('log-damaged', 'a damaged entry was dropped', { found: failure.message });
+      if (before === 'member' && dropDamagedTail(this.#context.storage, failure)) {
+        this.#context.log.warn('log-damaged', 'a damaged entry was dropped', { found: failure.message });
         return this.#startMember();
       }
     } catch (error) {
-      this.#common.log.error('damaged', 'a damaged entry could not be dropped', {
+      this.#context.log.error('damaged', 'a damaged entry could not be dropped', {
         error: toQuorateError(error).message,
       });
     }
@@ -248,7 +248,7 @@ export class Controller {
   // ---------------------------------------------------------------------------------------------------------- beginnings
 
   #beginningSources(): BeginningSources {
-    const { config, storage, log, clock, version } = this.#common;
+    const { config, storage, log, clock, version } = this.#context;
     const agree = (listen: () => Promise<void>) =>
       this.#parts.founding.agreeToBeginAlone(async () => {
         // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak
@@ -262,14 +262,14 @@ export class Controller {
       log,
       clock,
       version,
-      protocol: this.#common.protocol,
-      client: clientOf(this.#common),
+      protocol: this.#context.protocol,
+      client: clientOf(this.#context),
       agree,
     };
   }
 
   #sayWhatItWaitsFor(): void {
-    const { log, config } = this.#common;
+    const { log, config } = this.#context;
     const { bootstrapExpect: expected, nodeId } = config;
     if (expected === undefined) log.info('blank: waiting to be joined', { command: `quorate members join ${nodeId}` });
     else log.info('blank: waiting for the others, to begin or join a cluster', { expected });
@@ -278,7 +278,7 @@ export class Controller {
   /** Begins a cluster together with other blank controllers, by the plan that they agreed on. */
   async #beginWithOthers(plan: ClusterPlan): Promise<void> {
     if (this.#state.now !== 'blank' || this.#state.preparedFor !== null)
-      throw new QuorateError('cluster-exists', `${this.#common.config.nodeId} is being joined to a cluster`);
+      throw new QuorateError('cluster-exists', `${this.#context.config.nodeId} is being joined to a cluster`);
     // Leave the state `blank`, so that no other cluster can join this controller meanwhile.
     this.#state.now = 'starting';
     try {
@@ -337,9 +337,9 @@ export class Controller {
   }
 
   #onSnapshotInstalled(index: number): void {
-    this.#common.log.info('installed a snapshot', { index });
+    this.#context.log.info('installed a snapshot', { index });
     this.#state.preparedFor = null;
-    this.#common.events.restart(index);
+    this.#context.events.restart(index);
     if (this.#state.now === 'blank') {
       this.#state.now = 'member';
       if (this.#replica.member !== undefined) this.#watches.lostPast.watchDebt(this.#replica.member);
@@ -354,7 +354,7 @@ export class Controller {
    */
   #onRemoved(by: string): void {
     if (this.#state.now === 'removed') return;
-    const { config, log } = this.#common;
+    const { config, log } = this.#context;
     log.warn('removed', 'removed from the cluster', { by, remedy: reuseOf(config.dataDirectory) });
     this.#leave();
   }

@@ -11,8 +11,8 @@ import { BackupFolder, backupsFolderName, type CataloguedSnapshot, transferFolde
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
 import type { PeerSources } from '../api/peers.js';
-import { type CommonParts, type ControllerOptions, clientOf } from '../common/index.js';
-import { ControllerState } from '../common/state.js';
+import { type Context, type ControllerOptions, clientOf } from '../context/index.js';
+import { ControllerState } from '../context/state.js';
 import { History } from '../history/index.js';
 import { ScheduledBackups } from '../leader/backups.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
@@ -50,7 +50,7 @@ const recoveryListenMs = 1_000;
 const foundersListenMs = 500;
 
 export class Parts {
-  readonly common: CommonParts;
+  readonly context: Context;
   readonly watches: Watches;
   /** The keeper of the model. */
   readonly replica: LocalReplica;
@@ -69,36 +69,36 @@ export class Parts {
 
   constructor(options: ControllerOptions, changes: StateChanges) {
     const common = this.#createCommon(options);
-    const { config, storage, clock, log, transport, backupDirectory } = common;
-    this.common = common;
+    const { config, storage, clock, log, transport, backupDirectory } = context;
+    this.common = context;
     this.#snapshotServer = new SnapshotServer(storage);
     this.#seat = new Seat({
-      ...{ connection: common.connections.control, subjects: common.subjects, nodeId: config.nodeId, clock },
+      ...{ connection: context.connections.control, subjects: context.subjects, nodeId: config.nodeId, clock },
       status: () => this.report.status(),
     });
     this.#restoreFiles = new RestoreFiles({
       ...{ storage, clock, log, transport, backupDirectory, dataDirectory: config.dataDirectory },
     });
-    this.watches = new Watches(common, {
+    this.watches = new Watches(context, {
       isLeader: () => this.services.isLeading,
       onLeftBehind: changes.leftBehind,
       failed: changes.failed,
       onRivals: () => this.services.rivalsChanged(),
     });
-    this.replica = new LocalReplica(common, this.watches, {
+    this.replica = new LocalReplica(context, this.watches, {
       applied: (entries) => this.services.applied(entries),
       leadership: (leadership) => {
         this.services.leadership(leadership);
-        if (leadership.leader !== undefined) void this.#seat.passTo(common.connections.service);
+        if (leadership.leader !== undefined) void this.#seat.passTo(context.connections.service);
       },
       failed: changes.failed,
       removed: changes.removed,
       snapshotInstalled: changes.snapshotInstalled,
     });
     this.history = new History({
-      ...{ connection: common.connections.service, subjects: common.subjects, clock, log, nodeId: config.nodeId },
+      ...{ connection: context.connections.service, subjects: context.subjects, clock, log, nodeId: config.nodeId },
       ...{ dataDirectory: config.dataDirectory, model: storage.model, limits: config.history },
-      peers: { transport, heard: () => this.watches.board.othersOf(common.state.clusterId()) },
+      peers: { transport, heard: () => this.watches.board.othersOf(context.state.clusterId()) },
     });
     log.describe(() => ({ term: this.replica.member?.core.term }));
     storage.watchDamage(changes.failed);
@@ -111,15 +111,15 @@ export class Parts {
       ...{ replica: this.replica, watches: this.watches, api: this.api },
       ...{ snapshotServer: this.#snapshotServer, restoreFiles: this.#restoreFiles },
     };
-    this.services = new Services(common, parts);
+    this.services = new Services(context, parts);
     const { credentials } = this.watches;
-    this.#candidate = new Candidate(common, { credentials, replica: this.replica, services: this.services });
-    this.report = new Report(common, { ...parts, services: this.services, backups: this.backups });
+    this.#candidate = new Candidate(context, { credentials, replica: this.replica, services: this.services });
+    this.report = new Report(context, { ...parts, services: this.services, backups: this.backups });
   }
 
   /** Gives the member what it can learn only from statuses: priorities, and the speed of the other voters' disks. */
   #tellMemberOfOthers(): void {
-    const { config, clock, storage } = this.common;
+    const { config, clock, storage } = this.context;
     const nowMs = clock.monotonicMs();
     const heard = this.watches.board.all();
     const statuses = heard.map(({ status }) => status);
@@ -133,7 +133,7 @@ export class Parts {
     this.replica.member?.setOthersSyncMs(Math.max(0, ...others.map(({ status }) => status.latency.slowSyncMs ?? 0)));
   }
 
-  #createCommon(options: ControllerOptions): CommonParts {
+  #createCommon(options: ControllerOptions): Context {
     const { config, connections, clock, storage, log } = options;
     const { nodeId } = config;
     const incarnation = storage.raft.incarnation();
@@ -168,7 +168,7 @@ export class Parts {
   }
 
   #createFounding({ begin }: StateChanges): Founding {
-    const { config, storage, clock, log, transport, connections, subjects } = this.common;
+    const { config, storage, clock, log, transport, connections, subjects } = this.context;
     const earlier = new EarlierCluster({
       cluster: config.cluster,
       nodeId: config.nodeId,
@@ -187,7 +187,7 @@ export class Parts {
       ...{ nodeId: config.nodeId, clock, log, transport, seat: this.#seat },
       expected: config.bootstrapExpect,
       heard: () => this.watches.board.all(),
-      collect: () => clientOf(this.common).collectStatus(foundersListenMs),
+      collect: () => clientOf(this.context).collectStatus(foundersListenMs),
       status: () => this.report.status(),
       unusedPlan: () => unusedPlan(storage),
       adopt: begin,
@@ -196,7 +196,7 @@ export class Parts {
   }
 
   #createBackups(): ScheduledBackups | undefined {
-    const { config, storage, clock, log, state, status } = this.common;
+    const { config, storage, clock, log, state, status } = this.context;
     return (
       config.backup &&
       new ScheduledBackups({
@@ -212,10 +212,10 @@ export class Parts {
   }
 
   #createRecovery({ pause, resume }: StateChanges): Recovery {
-    const { config, clock, storage, transport, log, events, onFatal } = this.common;
+    const { config, clock, storage, transport, log, events, onFatal } = this.context;
     return new Recovery({
       ...{ nodeId: config.nodeId, cluster: config.cluster, clock, storage, transport, log, events },
-      collect: () => clientOf(this.common).collectStatus(recoveryListenMs),
+      collect: () => clientOf(this.context).collectStatus(recoveryListenMs),
       status: () => this.report.status(),
       fatal: (error) => onFatal(error),
       ...{ pause, resume },
@@ -223,7 +223,7 @@ export class Parts {
   }
 
   #createApi(): ApiServer {
-    const { config, connections, clock, storage, log, logLevels, subjects, protocol, state, events } = this.common;
+    const { config, connections, clock, storage, log, logLevels, subjects, protocol, state, events } = this.context;
     const { nodeId, requestsPerSecondMax } = config;
     const handlers = createHandlers({
       ...{
@@ -235,7 +235,7 @@ export class Parts {
         recovery: this.#recovery,
         history: this.history,
       },
-      backupDirectory: this.common.backupDirectory,
+      backupDirectory: this.context.backupDirectory,
       // Requests get a process of their own, so that they do not wait for a backup.
       scheduleFolder: config.backup && new BackupFolder(config.backup.directory),
       replica: () => (state.now === 'removed' ? undefined : this.replica.current),

@@ -4,7 +4,7 @@ import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
 import { defaultTiming } from '../../cluster/timing.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
-import type { CommonParts } from '../common/index.js';
+import type { Context } from '../context/index.js';
 import type { ScheduledBackups } from '../leader/backups.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus } from '../publish/status.js';
@@ -22,19 +22,19 @@ export interface ReportSources {
 }
 
 export class Report {
-  readonly #common: CommonParts;
+  readonly #context: Context;
   readonly #sources: ReportSources;
   readonly #startedAt: number;
 
-  constructor(common: CommonParts, sources: ReportSources) {
-    this.#common = common;
+  constructor(context: Context, sources: ReportSources) {
+    this.#context = context;
     this.#sources = sources;
-    this.#startedAt = common.clock.now();
+    this.#startedAt = context.clock.now();
   }
 
-  status(sequence = this.#common.status.sequence): NodeStatus {
-    const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#common;
-    const { events, transport } = this.#common;
+  status(sequence = this.#context.status.sequence): NodeStatus {
+    const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
+    const { events, transport } = this.#context;
     const { replica, watches, services, api, backups } = this.#sources;
     const counters = {
       ...replica.current?.counters,
@@ -78,7 +78,7 @@ export class Report {
   }
 
   facts(): ControllerFacts {
-    const { storage, config, connections, state, transport } = this.#common;
+    const { storage, config, connections, state, transport } = this.#context;
     const { watches, services, api, snapshotServer } = this.#sources;
     const replica = state.hasModel ? this.#sources.replica.current : undefined;
     const { routers } = services;

@@ -14,7 +14,7 @@ import { invitationOf } from '../../cluster/transport/peer-messages.js';
 import type { ChangeRow } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
-import { type CommonParts, clientOf } from '../common/index.js';
+import { type Context, clientOf } from '../context/index.js';
 import { LeaderDuties } from '../leader/duties.js';
 import { LateJoins } from '../leader/late-joins.js';
 import { LostHistory } from '../leader/lost-history.js';
@@ -57,7 +57,7 @@ interface LeaderTask {
 }
 
 export class Services {
-  readonly #common: CommonParts;
+  readonly #context: Context;
   readonly #sources: ServiceSources;
   readonly #catchUp: CatchUp;
   readonly #news: LeadershipNews;
@@ -69,10 +69,10 @@ export class Services {
   #routersSinceMs = 0;
   #leading = false;
 
-  constructor(common: CommonParts, sources: ServiceSources) {
-    this.#common = common;
+  constructor(context: Context, sources: ServiceSources) {
+    this.#context = context;
     this.#sources = sources;
-    const { clock, events, config } = common;
+    const { clock, events, config } = context;
     this.#news = new LeadershipNews({ nodeId: config.nodeId, clock, events });
     this.#catchUp = new CatchUp({
       replica: () => sources.replica.current,
@@ -98,12 +98,12 @@ export class Services {
 
   /** Publishes again the changes whose events were lost with the connection. */
   connectionRestored(): void {
-    this.#common.events.connectionRestored();
+    this.#context.events.connectionRestored();
     if (this.#leading) this.#duties?.publishChanges();
   }
 
   start(): void {
-    const { config, connections, clock, log, storage, subjects, protocol, transport, events, state } = this.#common;
+    const { config, connections, clock, log, storage, subjects, protocol, transport, events, state } = this.#context;
     const { watches, snapshotServer, restoreFiles, api } = this.#sources;
     const { alarms, board, credentials, rivals, senders } = watches;
     const { nodeId } = config;
@@ -112,7 +112,7 @@ export class Services {
     const meta = storage.model.meta();
     // Changes applied just before the last stop may not have been published. Readers remove duplicates.
     events.restart(Math.max(meta?.journalStart ?? 0, (meta?.position.index ?? 0) - republishedMax));
-    const client = clientOf(this.#common);
+    const client = clientOf(this.#context);
     const compare = (nodes: readonly string[]) => compareModels(client, nodes, { timeoutMs: compareMaxMs });
     const tickMs = (config.timing ?? defaultTiming).tickMs;
     const operations = new OperationService({
@@ -132,14 +132,14 @@ export class Services {
       ...{ connection: connections.service, snapshotServer, events, alarms, restoreFiles, compare },
       routers: () => this.#routers,
       mode: {
-        change: (change) => changeMode(this.#common, this.#sources.replica, this, change),
+        change: (change) => changeMode(this.#context, this.#sources.replica, this, change),
         deniedSubjects: () => credentials.run(nodeId),
         routersHeardForMs: () => clock.monotonicMs() - this.#routersSinceMs,
         routerHeartbeatMs: config.routerHeartbeatMs ?? serviceLimits.heartbeatMs,
       },
-      backupDirectory: this.#common.backupDirectory,
+      backupDirectory: this.#context.backupDirectory,
       compactLog: async () => (await this.#sources.replica.member?.compact()) ?? 0,
-      onChange: () => this.#common.status.changed(),
+      onChange: () => this.#context.status.changed(),
     });
     this.#operations = operations;
     const [lateJoins, lostHistory] = this.#createLeaderTasks(replica, operations);
@@ -162,7 +162,7 @@ export class Services {
     this.#duties = new LeaderDuties({
       ...{ replica, storage, board, events, clock, log, alarms, nodeId, tickMs, protocol, compare },
       compareEveryMs: config.compareEveryMs ?? compareEveryMsDefault,
-      onHeard: () => this.#common.status.changed(),
+      onHeard: () => this.#context.status.changed(),
       callBack: async (node) => {
         const held = storage.model.meta();
         if (held !== undefined)
@@ -173,7 +173,7 @@ export class Services {
   }
 
   #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
-    const { config, clock, log, storage, events, state } = this.#common;
+    const { config, clock, log, storage, events, state } = this.#context;
     const { nodeId } = config;
     const { alarms, board, rivals } = this.#sources.watches;
     return [
@@ -214,7 +214,7 @@ export class Services {
   }
 
   applied(entries: readonly AppliedEntry[]): void {
-    const { status } = this.#common;
+    const { status } = this.#context;
     const changes: ChangeRow[] = [];
     for (const { index, outcome } of entries) {
       if (outcome.type === 'changed' && !outcome.repeated) changes.push(outcome.change);
@@ -236,7 +236,7 @@ export class Services {
 
   /** A restore begins a new timeline, so everything that counts indexes starts again. */
   #onRestored(index: number): void {
-    const { storage, log, config, events } = this.#common;
+    const { storage, log, config, events } = this.#context;
     const position = storage.model.meta()?.position;
     log.info('restored the model', { index, timeline: position?.timeline });
     events.restart(index);
@@ -250,18 +250,18 @@ export class Services {
 
   /** Events and routers go on from `index`, because this controller holds another history now. */
   historyChanged(index: number): void {
-    this.#common.events.restart(index);
+    this.#context.events.restart(index);
     this.refresh();
   }
 
   /** Routers and the other controllers learn at once what this controller is now. */
   refresh(): void {
     this.#routers?.refresh();
-    this.#common.status.changed();
+    this.#context.status.changed();
   }
 
   leadership({ role, term, leader }: Leadership): void {
-    const { log, state, status } = this.#common;
+    const { log, state, status } = this.#context;
     log.info('leadership', { role, term, leader: leader ?? null });
     if (state.now === 'removed') return;
     this.setLeading(role === 'leader');
@@ -291,7 +291,7 @@ export class Services {
   rivalsChanged(): void {
     const { api, watches } = this.#sources;
     const { standsAside } = watches.rivals;
-    const { log } = this.#common;
+    const { log } = this.#context;
     if (standsAside)
       log.warn('standing-aside', 'another cluster with this name has priority; this one stops answering');
     else log.info('no other cluster with this name has priority; this one answers again');
@@ -306,7 +306,7 @@ export class Services {
    * answers with what it has, because a starting router needs controllers then too.
    */
   servesRouters(): boolean {
-    const { state, storage, config } = this.#common;
+    const { state, storage, config } = this.#context;
     const { watches, replica } = this.#sources;
     if (watches.rivals.standsAside) return false;
     if (state.now === 'standalone') return true;

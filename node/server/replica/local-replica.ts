@@ -9,7 +9,7 @@ import { CurrentReplica, type Replica } from '../../cluster/replica.js';
 import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
 import { Standalone } from '../../cluster/standalone.js';
 import { defaultTiming, syncAllowanceMsOf } from '../../cluster/timing.js';
-import type { CommonParts } from '../common/index.js';
+import type { Context } from '../context/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
 
@@ -17,7 +17,7 @@ import { tellOfStall } from '../watch/stalls.js';
 const handoverMaxMs = 1_000;
 
 export class LocalReplica {
-  readonly #common: CommonParts;
+  readonly #context: Context;
   readonly #watches: Watches;
   readonly #listener: MemberListener;
   /** The Raft member, once this controller is in a cluster or joining one. */
@@ -25,13 +25,13 @@ export class LocalReplica {
   #current: CurrentReplica | undefined;
 
   constructor(
-    common: CommonParts,
+    context: Context,
     watches: Watches,
     listener: Pick<MemberListener, 'applied' | 'leadership' | 'failed' | 'removed' | 'snapshotInstalled'>,
   ) {
-    this.#common = common;
+    this.#context = context;
     this.#watches = watches;
-    const { log, config } = common;
+    const { log, config } = context;
     this.#listener = {
       ...listener,
       storageFull: (full) => watches.disk.changed(full),
@@ -51,7 +51,7 @@ export class LocalReplica {
   }
 
   createMember(): Member {
-    const { config, storage, clock, log, transport, state, protocol } = this.#common;
+    const { config, storage, clock, log, transport, state, protocol } = this.#context;
     const generation = state.generation();
     const snapshots = new SnapshotFetcher({
       storage,
@@ -89,7 +89,7 @@ export class LocalReplica {
   }
 
   createStandalone(): Standalone {
-    const { config, storage, clock } = this.#common;
+    const { config, storage, clock } = this.#context;
     const standalone = new Standalone({
       nodeId: config.nodeId,
       model: storage.model,
@@ -117,10 +117,10 @@ export class LocalReplica {
 
   /** Transfers leadership before a planned stop, which costs a few milliseconds of writes instead of an election. */
   async handOver(): Promise<void> {
-    const { clock } = this.#common;
+    const { clock } = this.#context;
     const member = this.#member;
     if (member === undefined || member.transferLeadership() !== null) return;
-    const { tickMs } = this.#common.config.timing ?? defaultTiming;
+    const { tickMs } = this.#context.config.timing ?? defaultTiming;
     const deadline = clock.monotonicMs() + handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
     while (member.core.role === 'leader' && clock.monotonicMs() < deadline) {
       await new Promise((resolve) => setTimeout(resolve, 5));

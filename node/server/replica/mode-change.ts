@@ -1,6 +1,6 @@
 /** Exchanges the replica of a running controller when a migration makes a standalone controller a cluster, or the reverse. */
 import type { ModeChange } from '../../storage/index.js';
-import type { CommonParts } from '../common/index.js';
+import type { Context } from '../context/index.js';
 import type { LocalReplica } from './local-replica.js';
 
 /** A single voter elects itself at once; if that takes longer than this, something is wrong. */
@@ -9,12 +9,12 @@ const modeChangePollMs = 5;
 
 /** @throws QuorateError if nothing was changed; the controller then serves as before. */
 export async function changeMode(
-  common: CommonParts,
+  context: Context,
   replica: LocalReplica,
   services: { setLeading(leading: boolean): void; refresh(): void },
   change: ModeChange,
 ): Promise<void> {
-  const { storage, log, clock, config, state, events, status } = common;
+  const { storage, log, clock, config, state, events, status } = context;
   const { onModeStep } = config;
   const prepared = await storage.prepareModeChange(change, onModeStep);
   const was = storage.raft.standalone();
@@ -23,7 +23,7 @@ export async function changeMode(
     prepared.commit(onModeStep);
   } catch (error) {
     // Once the change is committed, only a restart can finish it.
-    if (storage.raft.standalone() !== was) common.onFatal(error);
+    if (storage.raft.standalone() !== was) context.onFatal(error);
     else await serveAs(was);
     throw error;
   }

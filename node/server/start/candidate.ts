@@ -5,7 +5,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Invitation, MembershipAnswer, Probe } from '../../cluster/transport/peer-messages.js';
 import { unknownDebt } from '../../raft/index.js';
-import type { CommonParts } from '../common/index.js';
+import type { Context } from '../context/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { CredentialTrial } from '../watch/credentials.js';
 
@@ -19,17 +19,17 @@ export interface CandidateSources {
 }
 
 export class Candidate {
-  readonly #common: CommonParts;
+  readonly #context: Context;
   readonly #sources: CandidateSources;
   #disk: { readonly atMs: number; readonly found: ReturnType<typeof measureDisk> } | undefined;
 
-  constructor(common: CommonParts, sources: CandidateSources) {
-    this.#common = common;
+  constructor(context: Context, sources: CandidateSources) {
+    this.#context = context;
     this.#sources = sources;
   }
 
   async probe(from: string): Promise<Probe> {
-    const { config, version, connections, state, protocol } = this.#common;
+    const { config, version, connections, state, protocol } = this.#context;
     return {
       node: config.nodeId,
       name: config.name,
@@ -46,14 +46,14 @@ export class Candidate {
   }
 
   #measureDisk(): ReturnType<typeof measureDisk> {
-    const now = this.#common.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     if (this.#disk === undefined || now - this.#disk.atMs > diskMeasuredMs)
-      this.#disk = { atMs: now, found: measureDisk(this.#common.config.dataDirectory) };
+      this.#disk = { atMs: now, found: measureDisk(this.#context.config.dataDirectory) };
     return this.#disk.found;
   }
 
   membership(): MembershipAnswer {
-    const { storage, clock, state } = this.#common;
+    const { storage, clock, state } = this.#context;
     return {
       state: state.now,
       clusterId: state.clusterId(),
@@ -65,7 +65,7 @@ export class Candidate {
   /** Begins to join: the leader sends the model and the log. @throws QuorateError when this controller is not blank. */
   prepare(invitation: Invitation, from: string): void {
     const { clusterId, generation } = invitation;
-    const { state, log, status } = this.#common;
+    const { state, log, status } = this.#context;
     this.#refuseUnlessBlank();
     if (this.#isJoining(invitation)) return;
     this.#release();
@@ -81,23 +81,23 @@ export class Candidate {
     this.#refuseUnlessBlank();
     // The controller is already joining this cluster, or was already called back.
     if (this.#isJoining(invitation)) return;
-    this.#common.storage.raft.persist({ debt: unknownDebt });
+    this.#context.storage.raft.persist({ debt: unknownDebt });
     this.prepare(invitation, from);
   }
 
   /** Takes back the invitation. */
   release(clusterId: string): void {
-    if (this.#common.state.preparedFor === clusterId) this.#release();
+    if (this.#context.state.preparedFor === clusterId) this.#release();
   }
 
   /** An invitation for an earlier generation comes from a deposed leader, and must not replace the present one. */
   #isJoining({ clusterId, generation = 0 }: Invitation): boolean {
-    const { preparedFor, preparedGeneration = 0 } = this.#common.state;
+    const { preparedFor, preparedGeneration = 0 } = this.#context.state;
     return preparedFor === clusterId && preparedGeneration >= generation && this.#sources.replica.member !== undefined;
   }
 
   #refuseUnlessBlank(): void {
-    const { config, state } = this.#common;
+    const { config, state } = this.#context;
     if (state.now !== 'blank') {
       throw new QuorateError('check-failed', `${config.nodeId} is not blank: it is ${state.now}`, {
         remedy: `Make it blank first (stop it, then \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), or join another controller.`,
@@ -106,7 +106,7 @@ export class Candidate {
   }
 
   #release(): void {
-    const { state, status } = this.#common;
+    const { state, status } = this.#context;
     if (state.now !== 'blank') return;
     state.preparedFor = null;
     state.preparedGeneration = undefined;

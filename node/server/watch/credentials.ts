@@ -3,7 +3,7 @@
  * cannot read its permissions from NATS.
  */
 import type { Subjects } from '../../../messaging/subjects.js';
-import type { Connections } from '../common/index.js';
+import type { Connections } from '../context/index.js';
 
 /** Refused subjects that are remembered. */
 const deniedMax = 32;

@@ -8,7 +8,7 @@ import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { generationOf } from '../../raft/index.js';
-import type { CommonParts } from '../common/index.js';
+import type { Context } from '../context/index.js';
 import { Alarms } from '../publish/alarms.js';
 import { Holdings } from '../publish/holdings.js';
 import { CredentialTrial } from './credentials.js';
@@ -44,30 +44,30 @@ export class Watches {
   readonly subscriptions: SubscriptionWatch;
   readonly timelines: TimelineWatch;
   readonly versions: VersionWatch;
-  readonly #common: CommonParts;
+  readonly #context: Context;
   #stopLookingAtExpiry: (() => void) | undefined;
 
-  constructor(common: CommonParts, { isLeader, onLeftBehind, onRivals, failed }: WatchEvents) {
-    const { config, connections, clock, storage, log, subjects, state, events } = common;
+  constructor(context: Context, { isLeader, onLeftBehind, onRivals, failed }: WatchEvents) {
+    const { config, connections, clock, storage, log, subjects, state, events } = context;
     const { nodeId, dataDirectory } = config;
     const clusterId = (): string | null => state.clusterId();
-    this.#common = common;
+    this.#context = context;
     this.credentials = new CredentialTrial(connections, subjects, nodeId);
     this.alarms = new Alarms(
       clock,
-      () => common.status.changed(),
+      () => context.status.changed(),
       (alarm, state) => events.alarm(alarm, state),
     );
     const { alarms } = this;
     this.senders = new SenderWatch({ clock, alarms, log });
     this.payload = new PayloadWatch({
       ...{ connection: connections.service, alarms, log, clock },
-      ask: () => askMaxPayload(common),
+      ask: () => askMaxPayload(context),
       reconnect: () => {
         for (const each of Object.values(connections) as NatsConnection[]) each.reconnect().catch(() => undefined);
       },
     });
-    this.subscriptions = subscriptionWatchOf(common, alarms);
+    this.subscriptions = subscriptionWatchOf(context, alarms);
     const disk = { nodeId, dataDirectory, clock, log, alarms, events };
     this.disk = new DiskNews(disk);
     this.directory = new DataDirectoryWatch({ ...disk, storage, failed });
@@ -82,7 +82,7 @@ export class Watches {
       onTwin: (status) => {
         const own = { clusterId: clusterId(), generation: state.generation(), state: state.now };
         if (isOfEarlierDirectory(status, own)) return;
-        if (own.state === 'removed' && isOfEarlierDirectory(own, status)) return common.onFatal(idTakenOver(config));
+        if (own.state === 'removed' && isOfEarlierDirectory(own, status)) return context.onFatal(idTakenOver(config));
         this.senders.twin(status);
         this.rivals.heard(status, false);
       },
@@ -95,7 +95,7 @@ export class Watches {
       isLeftBehind: () => state.isLeftBehind,
       configuration: () => storage.model.meta()?.configuration,
       tell: (to, toGeneration) =>
-        common.transport.send({
+        context.transport.send({
           type: 'removed',
           from: nodeId,
           to,
@@ -105,7 +105,7 @@ export class Watches {
           toGeneration,
         }),
     });
-    this.versions = new VersionWatch({ clock, nodeId, alarms, protocol: common.protocol, clusterId });
+    this.versions = new VersionWatch({ clock, nodeId, alarms, protocol: context.protocol, clusterId });
     this.rivals = new RivalClusters({ clock, nodeId, alarms, dataDirectory, onChange: onRivals });
     for (const watch of [this.timelines, this.versions, this.rivals])
       this.board.onStatus((status) => watch.heard(status));
@@ -114,7 +114,7 @@ export class Watches {
   start(): void {
     this.board.start();
     this.directory.start();
-    this.#stopLookingAtExpiry = watchExpiry(this.#common, this.alarms);
+    this.#stopLookingAtExpiry = watchExpiry(this.#context, this.alarms);
     this.payload.look();
   }
 
@@ -128,21 +128,21 @@ export class Watches {
   }
 }
 
-function subscriptionWatchOf(common: CommonParts, alarms: Alarms): SubscriptionWatch {
-  const { config, log, clock, subjects, connections } = common;
+function subscriptionWatchOf(context: Context, alarms: Alarms): SubscriptionWatch {
+  const { config, log, clock, subjects, connections } = context;
   return new SubscriptionWatch({
     nodeId: config.nodeId,
     alarms,
     log,
     clock,
-    connect: () => openTrialConnection(common),
+    connect: () => openTrialConnection(context),
     inbox: subjects.inbox('controller', config.nodeId),
     reconnect: (name) => void connections[name].reconnect().catch(() => undefined),
   });
 }
 
 /** Returns a function that ends the watch. */
-function watchExpiry({ config, clock, log }: CommonParts, alarms: Alarms): () => void {
+function watchExpiry({ config, clock, log }: Context, alarms: Alarms): () => void {
   const code = 'credentials-expire';
   const watch = new ExpiryWatch({
     files: config.nats,
@@ -157,13 +157,13 @@ function watchExpiry({ config, clock, log }: CommonParts, alarms: Alarms): () =>
   return clock.every(expiryLookEveryMs, () => void watch.look());
 }
 
-function openTrialConnection({ config: { nats, cluster, nodeId } }: CommonParts): Promise<NatsConnection> {
+function openTrialConnection({ config: { nats, cluster, nodeId } }: Context): Promise<NatsConnection> {
   return openConnection({ ...nats, name: `quorate ${cluster} ${nodeId} limits`, inOrder: true });
 }
 
 /** Asks the NATS server that a new connection reaches. */
-async function askMaxPayload(common: CommonParts): Promise<number> {
-  const connection = await openTrialConnection(common);
+async function askMaxPayload(context: Context): Promise<number> {
+  const connection = await openTrialConnection(context);
   // The limit of an account arrives after the login.
   await connection.flush();
   const bytes = connection.info?.max_payload ?? 0;

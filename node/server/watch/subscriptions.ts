@@ -6,7 +6,7 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import { exceededLimitOf } from '../../../messaging/nats/failure.js';
 import { controllerSubscriptionsNeeded } from '../../../messaging/nats/needs.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { Connections } from '../common/index.js';
+import type { Connections } from '../context/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 

@@ -38,7 +38,7 @@ export interface ControllerOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-export interface CommonParts extends ControllerOptions {
+export interface Context extends ControllerOptions {
   readonly subjects: Subjects;
   /** Protocol versions of this controller; tests set fewer than this build understands. */
   readonly protocol: VersionRange;
