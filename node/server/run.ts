@@ -15,21 +15,21 @@ import { subjectsOf } from '../../messaging/subjects.js';
 import { LogOutput } from '../../messaging/text/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { systemClock } from '../cluster/clock.js';
-import { decideStart, type StartAction } from '../cluster/start/decide-start.js';
 import {
+  BackupFolder,
   type DirectoryLock,
   type DirectoryStorage,
-  inspectDirectory,
   lockDirectory,
   openStorage,
 } from '../storage/index.js';
 import { answerAsNatsService } from './api/nats-service.js';
-import type { Connections } from './context/index.js';
 import type { ControllerConfig } from './config.js';
-import { type Beginning, Controller } from './controller/index.js';
+import type { Connections } from './context/index.js';
+import { Controller } from './controller/index.js';
 import { createLog, type Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
+import { type Beginning, decideBeginning } from './start/decide-beginning.js';
 import { returnHome } from './start/home-server.js';
 
 export { timingOf } from '../cluster/timing.js';
@@ -103,22 +103,13 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
   // Lock first, so that the directory cannot change between inspection and opening.
   const lock = lockDirectory(config.dataDirectory);
   try {
-    const outcome = decideStart(inspectDirectory(config.dataDirectory, { lockedByUs: true }), {
-      clusterName: config.cluster,
-      nodeId: config.nodeId,
-      bootstrap: config.bootstrap,
-      standalone: config.standalone,
-      restoreFrom: config.restoreFrom,
-      recover: false,
-    });
-    if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
-    for (const setting of outcome.ignored)
+    const { how, ignored } = decideBeginning(config);
+    for (const setting of ignored)
       log.warn('setting-ignored', 'a setting has no effect, because the data directory is not blank', { setting });
-    const how = beginningOf(outcome.outcome);
     // Open the HTTP server before storage and connections, so that it can report what a waiting controller waits for.
     const observer = await Observer.open({ config, version: softwareVersion, clock: systemClock, log });
     try {
-      return await open({ config, log, logLevels, observer }, lock, how, outcome.ignored);
+      return await open({ config, log, logLevels, observer }, lock, how, ignored);
     } catch (error) {
       await observer.close();
       throw error;
@@ -152,26 +143,6 @@ async function open(
   }
 }
 
-/** Turns the decision of the start-up table into how this version begins. */
-function beginningOf(action: StartAction): Beginning {
-  switch (action) {
-    case 'start-blank':
-      return 'blank';
-    case 'bootstrap':
-      return 'bootstrap';
-    case 'start-member':
-      return 'member';
-    case 'serve-as-removed':
-      return 'removed';
-    case 'begin-standalone':
-    case 'start-standalone':
-    case 'restore':
-      return action;
-    case 'recover':
-      throw new QuorateError('ambiguous-state', `this version cannot ${action.replace('start-', 'run ')} yet`);
-  }
-}
-
 async function start(
   { config, log, logLevels, observer }: Surroundings,
   storage: DirectoryStorage,
@@ -193,6 +164,7 @@ async function start(
     config,
     version: softwareVersion,
     storage,
+    openBackupFolder: (directory) => new BackupFolder(directory),
     connections,
     clock: systemClock,
     log,

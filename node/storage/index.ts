@@ -23,6 +23,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../messaging/errors.js';
 import type { Position } from '../../messaging/position.js';
+import type { HashedModel } from '../model/hash.js';
 import type { ModelMeta } from '../model/store.js';
 import type { Index, Term } from '../raft/index.js';
 import { emptyFolder, syncFolder } from './directory/files.js';
@@ -58,7 +59,7 @@ import { type PreparedHash, prepareInThread } from './model/hash-model.js';
 import { SqliteModelStore } from './model/model-store.js';
 import { SnapshotShelf } from './snapshots/snapshot-shelf.js';
 import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
-import { StorageWorker } from './snapshots/worker.js';
+import { type JobRunner, StorageWorker } from './snapshots/worker.js';
 import type {
   ChunkSource,
   CompactionPoint,
@@ -115,6 +116,11 @@ export interface StorageOptions {
   readonly softwareVersion: string;
   /** Time of day in milliseconds since 1970, for manifests. */
   readonly now: () => number;
+  /** Replaces the threads, whose timing the simulator could not repeat. */
+  readonly background?: {
+    readonly runJob: JobRunner;
+    readonly prepareHash: (model: HashedModel) => Promise<PreparedHash>;
+  };
 }
 
 /** Rows deleted in one slice of a compaction: about a millisecond. */
@@ -187,7 +193,8 @@ class FileStorage implements DirectoryStorage {
   readonly #model: SqliteModelStore;
   readonly #directory: string;
   readonly #lock: DirectoryLock;
-  readonly #worker = new StorageWorker();
+  readonly #worker: StorageWorker;
+  readonly #prepareHash: () => Promise<PreparedHash>;
   readonly #hashing = new AbortController();
   #lastHash = Promise.resolve();
   readonly #shelf: SnapshotShelf;
@@ -202,6 +209,10 @@ class FileStorage implements DirectoryStorage {
     this.#model = model;
     this.#directory = options.directory;
     this.#lock = lock;
+    const { background } = options;
+    this.#worker = new StorageWorker(background?.runJob);
+    this.#prepareHash = () =>
+      background?.prepareHash(model) ?? prepareInThread(join(options.directory, modelFileName), this.#hashing.signal);
     this.#shelf = new SnapshotShelf(
       options,
       this.#worker,
@@ -271,7 +282,7 @@ class FileStorage implements DirectoryStorage {
   prepareHash(): Promise<PreparedHash> {
     return new Promise((resolve, reject) => {
       const work = async (): Promise<void> => {
-        const prepared = await prepareInThread(join(this.#directory, modelFileName), this.#hashing.signal);
+        const prepared = await this.#prepareHash();
         resolve({ ...prepared, begin: () => this.#beginHash(prepared) });
         await prepared.result.catch(() => undefined);
       };

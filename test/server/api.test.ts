@@ -21,8 +21,8 @@ async function serverWith(handlers: Partial<ApiHandlers>) {
     openConnection({ servers: [nats.url], name: 'client' }),
   ]);
   const silent = createLog({ clock: systemClock, write: () => undefined });
-  const server = new ApiServer({ connection, subjects, nodeId: 'n1', log: silent, handlers: handlers as ApiHandlers });
-  server.start();
+  const server = new ApiServer({ connection, subjects, nodeId: 'n1', log: silent });
+  server.start(handlers as ApiHandlers);
   return {
     server,
     async ask(to: string, verb: string, params: unknown): Promise<ApiResponse> {

@@ -148,11 +148,7 @@ class World {
             if (isLost) return void this.at(2_000, () => reject(new Error('timeout')));
             this.at(this.random.between(1, 300), () => {
               if (target?.founding !== life) return void this.at(2_000, () => reject(new Error('timeout')));
-              const sources = {
-                promiseBootstrap: (from, ask) => life.promise(from, ask),
-                beginBootstrap: (from, plan) => life.begin(from, plan),
-                membership: () => ({ state: 'member', clusterId: null, position: null, now: 0 }),
-              } satisfies Partial<PeerSources> as PeerSources;
+              const sources = { founding: life, candidate: { membership: () => ({}) } } as PeerSources;
               const isAnswerLost = !this.reaches(to, machine.id);
               answerPeer(sources, machine.id, verb, body).then(
                 (answer) =>

@@ -173,11 +173,15 @@ async function serverWith(requestsPerSecondMax: number) {
     'model.delete': () => ({}),
   } as unknown as ApiHandlers;
   const server = new ApiServer({
-    ...{ connection, subjects, nodeId: 'n1', log, handlers, requestsPerSecondMax },
+    connection,
+    subjects,
+    nodeId: 'n1',
+    log,
+    requestsPerSecondMax,
     // Time stands still, so the allowance is not refilled.
     now: () => 0,
   });
-  server.start();
+  server.start(handlers);
   await connection.flush();
   const ask = async (from: string): Promise<ApiResponse> => {
     const body = JSON.stringify({ v: 1, requestId: 'request-1', params: {} });

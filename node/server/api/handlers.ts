@@ -1,13 +1,12 @@
 /** Handlers of the API's verbs. */
 import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { Position } from '../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { RequestContext } from '../../cluster/callers/requests.js';
 import { readBarrier, refusalOf } from '../../cluster/callers/requests.js';
-import type { Clock } from '../../cluster/clock.js';
 import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
 import {
   type ChangeRow,
@@ -23,21 +22,18 @@ import {
   type Stamp,
 } from '../../model/index.js';
 import { type Configuration, membersOf } from '../../raft/index.js';
-import {
-  type BackupFolder,
-  type CataloguedSnapshot,
-  type DirectoryStorage,
-  listSnapshots,
-  type Storage,
-} from '../../storage/index.js';
+import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
+import type { Context } from '../context/index.js';
 import type { History } from '../history/index.js';
 import type { Reading } from '../limits/answers.js';
-import type { LogLevels } from '../log/levels.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
+import type { LocalReplica } from '../replica/local-replica.js';
 import type { RouterService } from '../routers/index.js';
+import type { Founding } from '../start/founding.js';
 import type { Recovery } from '../start/recovery.js';
+import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';
 import { EntityWrites, partOfStamp } from './entity-writes.js';
 import { Idempotency } from './idempotency.js';
@@ -45,31 +41,21 @@ import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
 import { planUndo, runUndo } from './undo.js';
 
+/** The parts of a controller that answer requests. */
 export interface HandlerSources {
-  readonly clock: Clock;
-  readonly storage: DirectoryStorage;
-  readonly backupDirectory: string;
-  /** Folder of the scheduled backups, if there is a schedule. */
-  readonly scheduleFolder: BackupFolder | undefined;
-  /** Undefined if this controller keeps no model: it is blank, removed or stopping. */
-  replica(): Replica | undefined;
-  /** Reason for a missing replica. */
-  absence(): 'stopping' | 'removed' | 'damaged' | 'data-dir-lost' | 'not-a-member';
-  routers(): RouterService | undefined;
-  operations(): OperationService | undefined;
+  readonly replica: Pick<LocalReplica, 'current'>;
+  readonly services: {
+    readonly routers: RouterService | undefined;
+    readonly operations: OperationService | undefined;
+    /** Compares the models of the members now; leader only. */
+    compareModelsNow(): void;
+  };
+  readonly report: { status(): NodeStatus };
   readonly restoreFiles: RestoreFiles;
-  readonly nodeId: string;
-  status(): NodeStatus;
   readonly recovery: Recovery;
-  readonly logLevels: LogLevels;
   readonly history: History;
-  onSnapshot(position: Position): void;
-  /** Compares the models of the members now; leader only. */
-  compareModelsNow(): void;
-  /** Lets a blank controller begin a cluster in spite of the signs of an earlier one. */
-  overruleSigns(): void;
-  /** Ends the alarm `voted-after-loss`. Returns whether it was raised. */
-  acknowledgeLoss(by: string): boolean;
+  readonly founding: Pick<Founding, 'overruleSigns'>;
+  readonly watches: Pick<Watches, 'lostPast'>;
 }
 
 /** Rows searched in one piece, which takes some milliseconds, with a filter too. */
@@ -79,24 +65,26 @@ const resultsRememberedMax = 64;
 /** Bytes read for one answer; NATS carries no more by default. */
 const pageBytesMax = 1024 * 1024;
 
-export function createHandlers(sources: HandlerSources): ApiHandlers {
-  const { storage, clock } = sources;
+export function createHandlers(context: Context, sources: HandlerSources): ApiHandlers {
+  const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
+  // Requests get a process of their own for the folder of scheduled backups, so that they do not wait for a backup.
+  const scheduleFolder = config.backup && context.openBackupFolder(config.backup.directory);
 
   function replica(): Replica {
-    const running = sources.replica();
-    if (running === undefined) throw new QuorateError(sources.absence());
+    const running = state.now === 'removed' ? undefined : sources.replica.current;
+    if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function operations(): OperationService {
-    const running = sources.operations();
-    if (running === undefined) throw new QuorateError(sources.absence());
+    const running = sources.services.operations;
+    if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function meta(): ModelMeta {
     const held = storage.model.meta();
-    const absence = sources.absence();
+    const absence = state.absence;
     if (absence === 'damaged' || absence === 'data-dir-lost') throw new QuorateError(absence);
     if (held === undefined) throw new QuorateError('not-a-member');
     return held;
@@ -106,7 +94,6 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
   const configuration = (): Configuration => meta().configuration;
 
   async function catalogue(): Promise<readonly CataloguedSnapshot[]> {
-    const { backupDirectory, scheduleFolder } = sources;
     if (scheduleFolder === undefined) return listSnapshots(backupDirectory);
     const path = scheduleFolder.directory;
     const scheduled = await scheduleFolder.run('list').catch((error: unknown) => {
@@ -161,7 +148,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
   });
 
   return {
-    'status.get': () => sources.status(),
+    'status.get': () => sources.report.status(),
 
     'members.list': async () => {
       await readBarrier(replica());
@@ -183,8 +170,8 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     },
 
     'routers.list': (params) => {
-      const service = sources.routers();
-      if (service === undefined) throw new QuorateError(sources.absence());
+      const service = sources.services.routers;
+      if (service === undefined) throw new QuorateError(state.absence);
       const { after, limit } = params;
       return () => {
         const routers = service.routers(after, limit + 1);
@@ -248,24 +235,28 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),
 
     'model.compare': () => {
-      sources.compareModelsNow();
+      sources.services.compareModelsNow();
       return {};
     },
 
-    'loss.acknowledge': (_params, { from }) => ({ acknowledged: sources.acknowledgeLoss(from) }),
+    'loss.acknowledge': (_params, { from }) => ({ acknowledged: sources.watches.lostPast.acknowledge(from) }),
 
     'cluster.bootstrap': () => {
-      sources.overruleSigns();
+      sources.founding.overruleSigns();
       return {};
     },
 
     'snapshot.create': ({ name }, { requestId }) =>
       repeats.once('snapshot.create', requestId, name, async () => {
         // A snapshot is the only way to save the model of a controller that has lost its files.
-        if (sources.absence() !== 'data-dir-lost') position();
+        if (state.absence !== 'data-dir-lost') position();
         const fileName = name ?? nextSnapshotName();
-        const file = await storage.createSnapshot(join(sources.backupDirectory, fileName));
-        sources.onSnapshot(file.manifest.meta.position);
+        const file = await storage.createSnapshot(join(backupDirectory, fileName));
+        const taken = file.manifest.meta.position;
+        events.cluster('snapshot.taken', {
+          position: taken,
+          message: `${nodeId} wrote a snapshot at ${formatPosition(taken)}`,
+        });
         return {
           path: file.path,
           sizeBytes: file.sizeBytes,
@@ -283,10 +274,9 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
           throw new QuorateError('not-found', `there is no snapshot ${name} here`, {
             remedy: 'List the snapshots: `quorate snapshot list`.',
           });
-        if (found.path === sources.scheduleFolder?.directory)
-          throw new QuorateError('disk-failed', found.problem ?? undefined);
-        const { sha256, sizeBytes, manifest } = await (dirname(found.path) === sources.scheduleFolder?.directory
-          ? sources.scheduleFolder.run('verify', name)
+        if (found.path === scheduleFolder?.directory) throw new QuorateError('disk-failed', found.problem ?? undefined);
+        const { sha256, sizeBytes, manifest } = await (dirname(found.path) === scheduleFolder?.directory
+          ? scheduleFolder.run('verify', name)
           : storage.verifySnapshot(found.path));
         return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };
       }),
@@ -297,7 +287,7 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
       ),
     'restore.stage': async (params) => {
       if (replica().leadership().role !== 'leader') throw new QuorateError('not-leader');
-      const { restoreFiles, nodeId } = sources;
+      const { restoreFiles } = sources;
       const others = membersOf(configuration()).filter((id) => id !== nodeId);
       if (params.chunk === undefined) await restoreFiles.fetchFromOthers(params, others);
       return restoreFiles.stage(params, nodeId);
@@ -310,7 +300,6 @@ export function createHandlers(sources: HandlerSources): ApiHandlers {
     'history.list': (params) => sources.history.page(params),
 
     'log.level': ({ level, forMs }, { requestId, from }) => {
-      const { logLevels } = sources;
       return level === undefined ? logLevels.view : logLevels.set(level, `asked for by ${from} (${requestId})`, forMs);
     },
 

@@ -37,7 +37,7 @@ interface Due {
   readonly result: unknown;
 }
 
-export interface ApiServerOptions extends DispatchOptions {
+export interface ApiServerOptions extends Pick<DispatchOptions, 'protocol'> {
   readonly connection: NatsConnection;
   readonly subjects: Subjects;
   readonly nodeId: string;
@@ -76,6 +76,7 @@ export type LeaderSubject = 'untested' | 'works' | 'denied';
 export class ApiServer {
   readonly #options: ApiServerOptions;
   readonly #subscriptions: Subscription[] = [];
+  #handlers: DispatchOptions['handlers'] | undefined;
   #leader: Subscription | undefined;
   #leaderSubject: LeaderSubject = 'untested';
   #any: Subscription | undefined;
@@ -122,8 +123,9 @@ export class ApiServer {
   }
 
   /** Has no effect if the server has started already. */
-  start(): void {
+  start(handlers: DispatchOptions['handlers']): void {
     if (this.#subscriptions.length > 0) return;
+    this.#handlers = handlers;
     const { subjects, nodeId } = this.#options;
     this.#subscriptions.push(this.#subscribe(subjects.apiTo(nodeId)), this.#subscribe(subjects.apiTo('all')));
   }
@@ -180,6 +182,11 @@ export class ApiServer {
     this.#stopped = true;
     const waiting = [...this.#queue.clear(), ...this.#answers.clear().map(({ message }) => message)];
     for (const message of waiting) this.#refuse(message, new QuorateError('stopping'));
+  }
+
+  #dispatch(body: unknown, asked: Asked): unknown {
+    if (this.#handlers === undefined) throw new QuorateError('behind', 'this controller is still starting');
+    return dispatch(body, asked, { handlers: this.#handlers, protocol: this.#options.protocol });
   }
 
   #subscribe(subject: string, queue?: string): Subscription {
@@ -248,7 +255,7 @@ export class ApiServer {
     const body = parseJson(message);
     const isBatch = typeof body === 'object' && body !== null && 'requests' in body && !('requestId' in body);
     if (isBatch) return { message, verb: 'batch', result: await this.#handleBatch(body, asked) };
-    return { message, verb: asked.verb, result: await dispatch(body, asked, this.#options) };
+    return { message, verb: asked.verb, result: await this.#dispatch(body, asked) };
   }
 
   /** The message was counted as one request, so this counts the others, against the same limits. */
@@ -269,7 +276,7 @@ export class ApiServer {
   async #answerInBatch(request: unknown, asked: Asked): Promise<ApiBatchAnswer> {
     const { log } = this.#options;
     try {
-      const result = await dispatch(request, asked, this.#options);
+      const result = await this.#dispatch(request, asked);
       if (log.writes('debug')) log.debug('answered a request', describe(request, asked));
       return { ok: true, result };
     } catch (cause) {

@@ -1,17 +1,22 @@
-/** Things that most parts of a controller use: its configuration, storage and connections, and where it reports. */
+/** The context of one controller: its settings, clock, message bus, storage and state, and where it reports. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
-import type { Subjects } from '../../../messaging/subjects.js';
+import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import { type Subjects, subjectsOf } from '../../../messaging/subjects.js';
 import type { Clock } from '../../cluster/clock.js';
-import type { NatsTransport } from '../../cluster/transport/nats-transport.js';
-import type { DirectoryStorage } from '../../storage/index.js';
+import { defaultTiming } from '../../cluster/timing.js';
+import { NatsTransport } from '../../cluster/transport/nats-transport.js';
+import { type BackupFolder, backupsFolderName, type DirectoryStorage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { LogLevels } from '../log/levels.js';
-import type { EventPublisher } from '../publish/events.js';
-import type { StatusPublisher } from '../publish/status.js';
-import type { ControllerState } from './state.js';
+import { Alarms } from '../publish/alarms.js';
+import { EventPublisher } from '../publish/events.js';
+import { serviceLimits } from '../routers/index.js';
+import { Signals } from './signals.js';
+import { ControllerState } from './state.js';
 
 export interface Connections {
   /** Carries votes, heartbeats and reads. */
@@ -22,10 +27,12 @@ export interface Connections {
   readonly service: NatsConnection;
 }
 
+/** What a controller is given: by `run.ts` in production, and by the simulator. */
 export interface ControllerOptions {
   readonly config: ControllerConfig;
   readonly version: string;
   readonly storage: DirectoryStorage;
+  readonly openBackupFolder: (directory: string) => Pick<BackupFolder, 'directory' | 'run' | 'close'>;
   readonly connections: Connections;
   readonly clock: Clock;
   readonly log: Log;
@@ -38,17 +45,76 @@ export interface ControllerOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** A part takes the whole context, or names the fields that it uses. */
 export interface Context extends ControllerOptions {
-  readonly subjects: Subjects;
+  readonly cluster: string;
+  readonly nodeId: string;
+  readonly dataDirectory: string;
+  readonly backupDirectory: string;
+  readonly tickMs: number;
+  readonly routerHeartbeatMs: number;
   /** Protocol versions of this controller; tests set fewer than this build understands. */
   readonly protocol: VersionRange;
-  readonly backupDirectory: string;
-  readonly state: ControllerState;
+  readonly subjects: Subjects;
+  /** The connection for everything but Raft: `connections.service`. */
+  readonly connection: NatsConnection;
+  /** Asks the API of other controllers. */
+  readonly client: ApiClient;
   readonly transport: NatsTransport;
+  readonly signals: Signals;
+  readonly state: ControllerState;
   readonly events: EventPublisher;
-  readonly status: StatusPublisher;
+  readonly alarms: Alarms;
 }
 
-export function clientOf({ config, connections }: Pick<ControllerOptions, 'config' | 'connections'>): ApiClient {
-  return createApiClient({ connection: connections.service, cluster: config.cluster, from: config.nodeId });
+export function createContext(options: ControllerOptions): Context {
+  const { config, connections, clock, storage, log } = options;
+  const { cluster, nodeId, dataDirectory } = config;
+  const backupDirectory = join(dataDirectory, backupsFolderName);
+  mkdirSync(backupDirectory, { recursive: true });
+  const protocol = config.protocol ?? supportedVersions;
+  const subjects = subjectsOf(cluster);
+  const connection = connections.service;
+  const signals = new Signals();
+  const state = new ControllerState(options);
+  const transport = new NatsTransport({
+    control: connections.control,
+    bulk: connections.bulk,
+    cluster,
+    nodeId,
+    protocol,
+    incarnation: () => storage.raft.incarnation(),
+    clusterId: () => state.clusterId(),
+    logTimeline: () => state.logTimeline(),
+    onOtherLog: (from, timeline, relation) => signals.emit('otherLog', from, timeline, relation),
+    onOtherVersion: (from, theirs) => signals.emit('otherVersion', from, theirs),
+  });
+  const events = new EventPublisher({
+    connection,
+    subjects,
+    clock,
+    nodeId,
+    log,
+    incarnation: storage.raft.incarnation(),
+    timeline: () => state.timeline(),
+    keep: (text) => signals.emit('eventPublished', text),
+  });
+  return {
+    ...options,
+    cluster,
+    nodeId,
+    dataDirectory,
+    backupDirectory,
+    tickMs: (config.timing ?? defaultTiming).tickMs,
+    routerHeartbeatMs: config.routerHeartbeatMs ?? serviceLimits.heartbeatMs,
+    protocol,
+    subjects,
+    connection,
+    client: createApiClient({ connection, cluster, from: nodeId }),
+    transport,
+    signals,
+    state,
+    events,
+    alarms: new Alarms(clock, () => signals.emit('statusChanged'), { log, events }),
+  };
 }

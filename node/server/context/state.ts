@@ -19,6 +19,9 @@ export class ControllerState {
   /** The generation that it was invited in. */
   preparedGeneration: number | undefined;
 
+  /** Whether this controller leads a cluster, or serves alone. */
+  isLeading = false;
+
   /** Set with the state `damaged` if the files are gone and the model in this process is intact. */
   hasLostFiles = false;
 

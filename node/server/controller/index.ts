@@ -8,7 +8,7 @@ import type { NodeState } from '../../../messaging/schemas/status.js';
 import type { Member } from '../../cluster/member.js';
 import { dropDamagedTail } from '../../storage/log/lost-past.js';
 import { answerPeer } from '../api/peers.js';
-import { type Context, type ControllerOptions, clientOf } from '../context/index.js';
+import { type Context, type ControllerOptions, createContext } from '../context/index.js';
 import type { ControllerState } from '../context/state.js';
 import { SenderLimits } from '../limits/senders.js';
 import type { ConnectionName, ControllerFacts } from '../observe/index.js';
@@ -23,20 +23,12 @@ import {
   listenIfAlone,
   refuseToBeTwin,
 } from '../start/beginnings.js';
+import type { Beginning } from '../start/decide-beginning.js';
 import type { ClusterPlan } from '../start/founding.js';
 import type { Watches } from '../watch/index.js';
 import { reuseOf } from '../watch/lost-past.js';
-import { Parts } from './parts.js';
+import { createParts, type Parts } from './parts.js';
 import type { Services } from './services.js';
-
-export type Beginning =
-  | 'blank'
-  | 'bootstrap'
-  | 'restore'
-  | 'begin-standalone'
-  | 'start-standalone'
-  | 'member'
-  | 'removed';
 
 /** Limits for requests from other controllers, except chunks of snapshots: a request may cost a write to disk, or a file. */
 const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
@@ -54,22 +46,25 @@ export class Controller {
   #hasRenewedIncarnation = false;
 
   constructor(options: ControllerOptions) {
-    this.#parts = new Parts(options, {
-      failed: (error) => this.failed(error),
-      removed: (by) => this.#onRemoved(by),
-      leftBehind: (by, logTimeline) => this.#onLeftBehind(by, logTimeline),
-      snapshotInstalled: (index) => this.#onSnapshotInstalled(index),
+    const context = createContext(options);
+    this.#parts = createParts(context, {
       begin: (plan) => this.#beginWithOthers(plan),
       pause: () => this.#pause(),
       resume: (outcome) => this.#resume(outcome),
     });
-    const { context, watches, replica, services } = this.#parts;
+    const { watches, replica, services, report } = this.#parts;
     this.#context = context;
     this.#state = context.state;
-    this.#status = context.status;
+    this.#status = report.publisher;
     this.#watches = watches;
     this.#replica = replica;
     this.#services = services;
+    context.signals
+      .on('failed', (error) => this.failed(error))
+      .on('removed', (by) => this.#onRemoved(by))
+      .on('leftBehind', (by, logTimeline) => this.#onLeftBehind(by, logTimeline))
+      .on('snapshotInstalled', (index) => this.#onSnapshotInstalled(index));
+    context.storage.watchDamage((error) => this.failed(error));
   }
 
   /** Begins to serve. @throws QuorateError `cluster-exists`, `id-in-use` */
@@ -79,7 +74,7 @@ export class Controller {
     this.#context.transport.answer(async (from, verb, body) => {
       const retryAfterMs = verb === 'snapshot.chunk' ? 0 : limits.take(from);
       if (retryAfterMs > 0) throw new QuorateError('overloaded', undefined, { details: { retryAfterMs } });
-      return answerPeer(this.#parts.peerSources(), from, verb, body);
+      return answerPeer(this.#parts, from, verb, body);
     });
     this.#watches.start();
     this.#parts.history.start();
@@ -122,7 +117,7 @@ export class Controller {
         break;
     }
     if (this.#state.now === 'blank' || this.#state.now === 'member') this.#parts.founding.start();
-    this.#parts.api.start();
+    this.#parts.api.start(this.#parts.handlers);
     void this.#parts.backups?.start();
     this.#context.events.started(this.#parts.history.lastRun);
     this.#status.now();
@@ -248,7 +243,7 @@ export class Controller {
   // ---------------------------------------------------------------------------------------------------------- beginnings
 
   #beginningSources(): BeginningSources {
-    const { config, storage, log, clock, version } = this.#context;
+    const { clock } = this.#context;
     const agree = (listen: () => Promise<void>) =>
       this.#parts.founding.agreeToBeginAlone(async () => {
         // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak
@@ -256,16 +251,7 @@ export class Controller {
         const whole = new Promise<void>((resolve) => clock.after(listenMs, resolve));
         await Promise.all([listen(), whole]);
       });
-    return {
-      config,
-      storage,
-      log,
-      clock,
-      version,
-      protocol: this.#context.protocol,
-      client: clientOf(this.#context),
-      agree,
-    };
+    return { ...this.#context, agree };
   }
 
   #sayWhatItWaitsFor(): void {
@@ -295,7 +281,7 @@ export class Controller {
 
   #startMember(): void {
     // If NATS limits subscriptions, those that answer `quorate status` must come first.
-    this.#parts.api.start();
+    this.#parts.api.start(this.#parts.handlers);
     this.#state.now = 'member';
     let member: Member;
     try {
@@ -311,7 +297,7 @@ export class Controller {
   }
 
   #startStandalone(): void {
-    this.#parts.api.start();
+    this.#parts.api.start(this.#parts.handlers);
     this.#state.now = 'standalone';
     const replica = this.#replica.createStandalone();
     this.#services.start();
@@ -379,6 +365,6 @@ export class Controller {
 
   /** Transfers leadership before a planned stop, which costs a few milliseconds of writes instead of an election. */
   async handOver(): Promise<void> {
-    if (this.#services.isLeading) await this.#replica.handOver();
+    if (this.#state.isLeading) await this.#replica.handOver();
   }
 }

@@ -2,12 +2,11 @@
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
-import { defaultTiming } from '../../cluster/timing.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
 import type { Context } from '../context/index.js';
 import type { ScheduledBackups } from '../leader/backups.js';
 import type { ControllerFacts } from '../observe/index.js';
-import { buildStatus } from '../publish/status.js';
+import { buildStatus, StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
@@ -22,6 +21,7 @@ export interface ReportSources {
 }
 
 export class Report {
+  readonly publisher: StatusPublisher;
   readonly #context: Context;
   readonly #sources: ReportSources;
   readonly #startedAt: number;
@@ -29,12 +29,23 @@ export class Report {
   constructor(context: Context, sources: ReportSources) {
     this.#context = context;
     this.#sources = sources;
-    this.#startedAt = context.clock.now();
+    const { clock, connection, subjects, nodeId, signals } = context;
+    this.#startedAt = clock.now();
+    this.publisher = new StatusPublisher(
+      clock,
+      connection,
+      subjects,
+      nodeId,
+      (sequence) => this.status(sequence),
+      (published) => sources.watches.board.note(published),
+    );
+    signals.on('statusChanged', () => this.publisher.changed());
+    signals.on('statusDue', () => this.publisher.now());
   }
 
-  status(sequence = this.#context.status.sequence): NodeStatus {
+  status(sequence = this.publisher.sequence): NodeStatus {
     const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
-    const { events, transport } = this.#context;
+    const { events, transport, alarms, tickMs } = this.#context;
     const { replica, watches, services, api, backups } = this.#sources;
     const counters = {
       ...replica.current?.counters,
@@ -63,14 +74,14 @@ export class Report {
         publishedIndex: events.publishedIndex,
         routers: services.routers?.presence() ?? { online: 0, known: 0 },
         counters,
-        alarms: watches.alarms.list(),
+        alarms: alarms.list(),
         leaderSubject: api.leaderSubject,
         ignoredSettings,
         operation: services.operations?.running() ?? null,
         logTimeline: state.logTimeline(),
         backup: backups?.status() ?? null,
         nats: connections.service.info,
-        tickMs: (config.timing ?? defaultTiming).tickMs,
+        tickMs,
       },
       sequence,
     );

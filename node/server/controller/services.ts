@@ -9,17 +9,17 @@ import { compareModels } from '../../../messaging/model-comparison.js';
 import { readBarrier } from '../../cluster/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../cluster/replica.js';
 import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
-import { defaultTiming } from '../../cluster/timing.js';
 import { invitationOf } from '../../cluster/transport/peer-messages.js';
 import type { ChangeRow } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
-import { type Context, clientOf } from '../context/index.js';
+import type { Context } from '../context/index.js';
 import { LeaderDuties } from '../leader/duties.js';
 import { LateJoins } from '../leader/late-joins.js';
 import { LostHistory } from '../leader/lost-history.js';
 import { compareEveryMsDefault } from '../leader/model-comparison.js';
 import { LeadershipNews } from '../leader/news.js';
+import type { WorkflowSources } from '../operations/actions.js';
 import { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import { CatchUp } from '../replica/catch-up.js';
@@ -32,7 +32,6 @@ import {
   knownRoutersFile,
   type RouterService,
   readerOf,
-  serviceLimits,
 } from '../routers/index.js';
 import type { Watches } from '../watch/index.js';
 
@@ -67,13 +66,16 @@ export class Services {
   #leaderTasks: readonly LeaderTask[] = [];
   /** When this controller began to listen to routers. */
   #routersSinceMs = 0;
-  #leading = false;
 
   constructor(context: Context, sources: ServiceSources) {
     this.#context = context;
     this.#sources = sources;
-    const { clock, events, config } = context;
-    this.#news = new LeadershipNews({ nodeId: config.nodeId, clock, events });
+    const { clock, signals } = context;
+    this.#news = new LeadershipNews(context);
+    signals
+      .on('applied', (entries) => this.#applied(entries))
+      .on('leadership', (leadership) => this.#leadership(leadership))
+      .on('rivalsChanged', () => this.#rivalsChanged());
     this.#catchUp = new CatchUp({
       replica: () => sources.replica.current,
       clock,
@@ -92,8 +94,8 @@ export class Services {
     return this.#operations;
   }
 
-  get isLeading(): boolean {
-    return this.#leading;
+  get #leading(): boolean {
+    return this.#context.state.isLeading;
   }
 
   /** Publishes again the changes whose events were lost with the connection. */
@@ -103,66 +105,28 @@ export class Services {
   }
 
   start(): void {
-    const { config, connections, clock, log, storage, subjects, protocol, transport, events, state } = this.#context;
-    const { watches, snapshotServer, restoreFiles, api } = this.#sources;
-    const { alarms, board, credentials, rivals, senders } = watches;
-    const { nodeId } = config;
+    const { config, clock, storage, transport, events, signals, client } = this.#context;
+    const { watches, api } = this.#sources;
+    const { board, rivals } = watches;
     const replica = this.#sources.replica.current;
     if (replica === undefined) return;
     const meta = storage.model.meta();
     // Changes applied just before the last stop may not have been published. Readers remove duplicates.
     events.restart(Math.max(meta?.journalStart ?? 0, (meta?.position.index ?? 0) - republishedMax));
-    const client = clientOf(this.#context);
     const compare = (nodes: readonly string[]) => compareModels(client, nodes, { timeoutMs: compareMaxMs });
-    const tickMs = (config.timing ?? defaultTiming).tickMs;
-    const operations = new OperationService({
-      ...{
-        nodeId,
-        cluster: config.cluster,
-        replica,
-        storage,
-        board,
-        transport,
-        subjects,
-        clock,
-        log,
-        tickMs,
-        protocol,
-      },
-      ...{ connection: connections.service, snapshotServer, events, alarms, restoreFiles, compare },
-      routers: () => this.#routers,
-      mode: {
-        change: (change) => changeMode(this.#context, this.#sources.replica, this, change),
-        deniedSubjects: () => credentials.run(nodeId),
-        routersHeardForMs: () => clock.monotonicMs() - this.#routersSinceMs,
-        routerHeartbeatMs: config.routerHeartbeatMs ?? serviceLimits.heartbeatMs,
-      },
-      backupDirectory: this.#context.backupDirectory,
-      compactLog: async () => (await this.#sources.replica.member?.compact()) ?? 0,
-      onChange: () => this.#context.status.changed(),
-    });
+    const operations = this.#createOperations(replica, compare);
     this.#operations = operations;
     const [lateJoins, lostHistory] = this.#createLeaderTasks(replica, operations);
     this.#leaderTasks = [lateJoins, lostHistory];
     this.#routersSinceMs = clock.monotonicMs();
-    this.#routers = createRouterService({
-      ...{ connection: connections.service, subjects, nodeId, protocol, heartbeatMs: config.routerHeartbeatMs },
-      model: readerOf(storage.model),
-      known: knownRouters(join(config.dataDirectory, knownRoutersFile), () => state.clusterId()),
-      serves: () => this.servesRouters(),
-      isLeader: () => this.#answersAsLeader(),
-      isCurrent: () => this.#catchUp.leads,
-      endpoints: endpointsOf(storage.model, config.cluster, nodeId),
-      isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
-      contentsOf: (claim) => (this.#catchUp.leads ? lostHistory.contentsOf(claim) : undefined),
-      publishEvent: (event) => events.routerService(event),
-      log: (code, message, fields) => log.error(code, message, fields),
-      onMismatch: (claimed, bound) => senders.mismatch('a message', claimed, bound),
-    });
+    this.#routers = this.#createRouterService(lostHistory);
     this.#duties = new LeaderDuties({
-      ...{ replica, storage, board, events, clock, log, alarms, nodeId, tickMs, protocol, compare },
+      ...this.#context,
+      replica,
+      board,
+      compare,
       compareEveryMs: config.compareEveryMs ?? compareEveryMsDefault,
-      onHeard: () => this.#context.status.changed(),
+      onHeard: () => signals.emit('statusChanged'),
       callBack: async (node) => {
         const held = storage.model.meta();
         if (held !== undefined)
@@ -172,18 +136,65 @@ export class Services {
     api.setServing(!rivals.standsAside);
   }
 
+  #createOperations(replica: Replica, compare: WorkflowSources['compare']): OperationService {
+    const { nodeId, clock, signals, routerHeartbeatMs } = this.#context;
+    const { watches, snapshotServer, restoreFiles, replica: local } = this.#sources;
+    return new OperationService({
+      ...this.#context,
+      replica,
+      board: watches.board,
+      snapshotServer,
+      restoreFiles,
+      compare,
+      routers: () => this.#routers,
+      mode: {
+        change: (change) => changeMode(this.#context, local, this, change),
+        deniedSubjects: () => watches.credentials.run(nodeId),
+        routersHeardForMs: () => clock.monotonicMs() - this.#routersSinceMs,
+        routerHeartbeatMs,
+      },
+      compactLog: async () => (await local.member?.compact()) ?? 0,
+      onChange: () => signals.emit('statusChanged'),
+    });
+  }
+
+  #createRouterService(lostHistory: LostHistory): RouterService {
+    const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
+    const { board, senders } = this.#sources.watches;
+    return createRouterService({
+      ...this.#context,
+      heartbeatMs: routerHeartbeatMs,
+      model: readerOf(storage.model),
+      known: knownRouters(join(dataDirectory, knownRoutersFile), () => state.clusterId()),
+      serves: () => this.servesRouters(),
+      isLeader: () => this.#answersAsLeader(),
+      isCurrent: () => this.#catchUp.leads,
+      endpoints: endpointsOf(storage.model, cluster, nodeId),
+      isSilent: (id) => clock.monotonicMs() - (board.get(id)?.heardAtMs ?? Number.NEGATIVE_INFINITY) > silentAfterMs,
+      contentsOf: (claim) => (this.#catchUp.leads ? lostHistory.contentsOf(claim) : undefined),
+      publishEvent: (event) => events.routerService(event),
+      log: (code, message, fields) => log.error(code, message, fields),
+      onMismatch: (claimed, bound) => senders.mismatch('a message', claimed, bound),
+      now: clock.monotonicMs,
+      every: clock.every,
+    });
+  }
+
   #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
-    const { config, clock, log, storage, events, state } = this.#context;
-    const { nodeId } = config;
-    const { alarms, board, rivals } = this.#sources.watches;
+    const { storage, state } = this.#context;
+    const { board, rivals } = this.#sources.watches;
     return [
       new LateJoins({
-        ...{ clock, log, nodeId, operations },
+        ...this.#context,
+        operations,
         heard: () => board.all(),
         configuration: () => (state.now === 'member' ? storage.model.meta()?.configuration : undefined),
       }),
       new LostHistory({
-        ...{ clock, log, alarms, events, replica, model: storage.model, reader: readerOf(storage.model) },
+        ...this.#context,
+        replica,
+        model: storage.model,
+        reader: readerOf(storage.model),
         isCopy: (node) => {
           const status = board.get(node)?.status;
           return status?.copied === true && status.position?.timeline.id === storage.model.meta()?.position.timeline.id;
@@ -213,21 +224,21 @@ export class Services {
     this.#duties?.compareModelsNow();
   }
 
-  applied(entries: readonly AppliedEntry[]): void {
-    const { status } = this.#context;
+  #applied(entries: readonly AppliedEntry[]): void {
+    const { signals } = this.#context;
     const changes: ChangeRow[] = [];
     for (const { index, outcome } of entries) {
       if (outcome.type === 'changed' && !outcome.repeated) changes.push(outcome.change);
       if (outcome.type === 'configured') {
         if (this.#leading) this.#duties?.configured(index, outcome.before, outcome.after);
       }
-      if (outcome.type === 'gate' && outcome.raised) status.changed();
+      if (outcome.type === 'gate' && outcome.raised) signals.emit('statusChanged');
       if (outcome.type === 'restored') this.#onRestored(outcome.index);
       // The model stays the same, but its changes are counted on a new timeline.
       if (outcome.type === 'timeline') this.historyChanged(outcome.index);
       if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') {
         this.#routers?.refresh();
-        status.changed();
+        signals.emit('statusChanged');
       }
     }
     this.#routers?.changed(changes);
@@ -257,11 +268,11 @@ export class Services {
   /** Routers and the other controllers learn at once what this controller is now. */
   refresh(): void {
     this.#routers?.refresh();
-    this.#context.status.changed();
+    this.#context.signals.emit('statusChanged');
   }
 
-  leadership({ role, term, leader }: Leadership): void {
-    const { log, state, status } = this.#context;
+  #leadership({ role, term, leader }: Leadership): void {
+    const { log, state, signals } = this.#context;
     log.info('leadership', { role, term, leader: leader ?? null });
     if (state.now === 'removed') return;
     this.setLeading(role === 'leader');
@@ -269,12 +280,12 @@ export class Services {
     // A standalone controller has no followers, so a leader would be no news.
     if (state.now === 'standalone') this.#news.stop();
     else this.#news.changed({ role, term, leader });
-    status.changed();
+    signals.emit('statusChanged');
   }
 
   setLeading(leading: boolean): void {
     if (this.#leading === leading) return;
-    this.#leading = leading;
+    this.#context.state.isLeading = leading;
     this.#sources.api.setLeading(this.#answersAsLeader());
     if (leading) this.#duties?.start();
     else this.#duties?.stop();
@@ -288,7 +299,7 @@ export class Services {
   }
 
   /** Stops or resumes answers when another cluster of the same name takes precedence, or no longer does. */
-  rivalsChanged(): void {
+  #rivalsChanged(): void {
     const { api, watches } = this.#sources;
     const { standsAside } = watches.rivals;
     const { log } = this.#context;

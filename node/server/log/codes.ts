@@ -285,6 +285,12 @@ export const logCodes = {
     remedy: 'Check that its folder exists, is writable and has free space.',
     repeats: true,
   },
+  alarm: {
+    level: 'warn',
+    meaning:
+      'The controller has raised the alarm that the field `alarm` names. `quorate status` shows it while it lasts.',
+    remedy: 'Follow the remedy of the alarm.',
+  },
   'backups-unreadable': {
     level: 'warn',
     meaning:

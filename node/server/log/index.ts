@@ -15,6 +15,8 @@ export interface Log {
   infoOften(message: string, fields?: LogFields): void;
   warn(code: WarningCode, message: string, fields?: LogFields): void;
   error(code: FailureCode, message: string, fields?: LogFields): void;
+  /** A warning or an error, as the table of codes says. */
+  coded(code: WarningCode | FailureCode, message: string, fields?: LogFields): void;
   /** Whether lines of this level are written; ask before gathering costly fields. */
   writes(level: LogLevel): boolean;
   readonly level: LogLevel;
@@ -80,14 +82,14 @@ class LineLog implements Log {
   }
 
   warn(code: WarningCode, message: string, fields?: LogFields): void {
-    this.#coded(code, message, fields);
+    this.coded(code, message, fields);
   }
 
   error(code: FailureCode, message: string, fields?: LogFields): void {
-    this.#coded(code, message, fields);
+    this.coded(code, message, fields);
   }
 
-  #coded(code: WarningCode | FailureCode, message: string, fields: LogFields = {}): void {
+  coded(code: WarningCode | FailureCode, message: string, fields: LogFields = {}): void {
     const { level, remedy, repeats = false } = logCode(code);
     const all = { code, ...fields, remedy: fields['remedy'] ?? remedy };
     if (repeats) this.#limited(level, message, all);

@@ -1,6 +1,10 @@
 /** Alarms shown in the status: one for each code and subject, until it is cleared. */
 import type { Alarm } from '../../../messaging/schemas/status.js';
+import type { LogFields } from '../../../messaging/text/log-line.js';
 import type { Clock } from '../../cluster/clock.js';
+import type { FailureCode, WarningCode } from '../log/codes.js';
+import type { Log } from '../log/index.js';
+import type { EventPublisher } from './events.js';
 
 /** Every alarm code; docs/operations.md gives the meaning and the remedy of each. */
 export const alarmCodes = [
@@ -33,8 +37,22 @@ export const alarmCodes = [
   'backup-overdue',
 ] as const;
 export type AlarmCode = (typeof alarmCodes)[number];
-/** An alarm raised by this controller. Alarms heard from others may have newer codes. */
-type RaisedAlarm = Omit<Alarm, 'since' | 'code'> & { readonly code: AlarmCode };
+
+/**
+ * An alarm raised by this controller. Alarms heard from others may have newer codes. If the code is also one of the log,
+ * `summary` and `fields` make its line there; any other alarm is logged under the code `alarm`.
+ */
+type RaisedAlarm = Omit<Alarm, 'since' | 'code'> &
+  (
+    | { readonly code: AlarmCode; readonly summary?: undefined; readonly fields?: undefined }
+    | { readonly code: AlarmCode & (WarningCode | FailureCode); readonly summary: string; readonly fields?: LogFields }
+  );
+
+/** Where alarms are reported besides the status. */
+export interface AlarmOutlets {
+  readonly log: Pick<Log, 'warn' | 'coded'>;
+  readonly events: Pick<EventPublisher, 'alarm'>;
+}
 
 /** Bound on alarms; nobody would read more. */
 const alarmsMax = 64;
@@ -43,21 +61,25 @@ export class Alarms {
   readonly #alarms = new Map<string, Alarm>();
   readonly #clock: Clock;
   readonly #onChange: () => void;
-  readonly #tell: (alarm: Alarm, state: 'raised' | 'ended') => void;
+  readonly #outlets: AlarmOutlets | undefined;
 
-  /** `tell` is called when an alarm begins and when it ends. */
-  constructor(clock: Clock, onChange: () => void, tell: (alarm: Alarm, state: 'raised' | 'ended') => void = () => {}) {
+  constructor(clock: Clock, onChange: () => void, outlets?: AlarmOutlets) {
     this.#clock = clock;
     this.#onChange = onChange;
-    this.#tell = tell;
+    this.#outlets = outlets;
   }
 
+  /** Logs the condition, shows it in the status, and publishes an event. Raising it again with the same message does nothing. */
   raise(key: string, alarm: RaisedAlarm): void {
+    const { code, severity, message, remedy } = alarm;
     const held = this.#alarms.get(key);
-    if (held?.message === alarm.message || (held === undefined && this.#alarms.size >= alarmsMax)) return;
-    const raised = { ...alarm, since: held?.since ?? this.#clock.now() };
+    if (held?.message === message || (held === undefined && this.#alarms.size >= alarmsMax)) return;
+    const raised = { code, severity, message, remedy, since: held?.since ?? this.#clock.now() };
     this.#alarms.set(key, raised);
-    if (held === undefined) this.#tell(raised, 'raised');
+    const { log, events } = this.#outlets ?? {};
+    if (alarm.summary !== undefined) log?.coded(alarm.code, alarm.summary, { ...alarm.fields, remedy });
+    else if (held === undefined) log?.warn('alarm', 'an alarm was raised', { alarm: code, found: message, remedy });
+    if (held === undefined) events?.alarm(raised, 'raised');
     this.#onChange();
   }
 
@@ -65,7 +87,7 @@ export class Alarms {
     const held = this.#alarms.get(key);
     if (held === undefined) return;
     this.#alarms.delete(key);
-    this.#tell(held, 'ended');
+    this.#outlets?.events.alarm(held, 'ended');
     this.#onChange();
   }
 

@@ -8,7 +8,7 @@ import { Member, type MemberListener } from '../../cluster/member.js';
 import { CurrentReplica, type Replica } from '../../cluster/replica.js';
 import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
 import { Standalone } from '../../cluster/standalone.js';
-import { defaultTiming, syncAllowanceMsOf } from '../../cluster/timing.js';
+import { syncAllowanceMsOf } from '../../cluster/timing.js';
 import type { Context } from '../context/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
@@ -24,19 +24,19 @@ export class LocalReplica {
   #member: Member | undefined;
   #current: CurrentReplica | undefined;
 
-  constructor(
-    context: Context,
-    watches: Watches,
-    listener: Pick<MemberListener, 'applied' | 'leadership' | 'failed' | 'removed' | 'snapshotInstalled'>,
-  ) {
+  constructor(context: Context, watches: Watches) {
     this.#context = context;
     this.#watches = watches;
-    const { log, config } = context;
+    const { log, signals } = context;
     this.#listener = {
-      ...listener,
+      applied: (entries) => signals.emit('applied', entries),
+      leadership: (leadership) => signals.emit('leadership', leadership),
+      failed: (error) => signals.emit('failed', error),
+      removed: (by) => signals.emit('removed', by),
+      snapshotInstalled: (index) => signals.emit('snapshotInstalled', index),
       storageFull: (full) => watches.disk.changed(full),
       diskSlow: (isSlow, syncMs) => watches.disk.speedChanged(isSlow, syncMs),
-      writesStalled: (stalled) => tellOfStall(stalled, { nodeId: config.nodeId, alarms: watches.alarms, log }),
+      writesStalled: (stalled) => tellOfStall(stalled, context),
       compacted: (firstIndex) => log.debug('compacted the log', { firstIndex }),
     };
   }
@@ -117,13 +117,12 @@ export class LocalReplica {
 
   /** Transfers leadership before a planned stop, which costs a few milliseconds of writes instead of an election. */
   async handOver(): Promise<void> {
-    const { clock } = this.#context;
+    const { clock, tickMs } = this.#context;
     const member = this.#member;
     if (member === undefined || member.transferLeadership() !== null) return;
-    const { tickMs } = this.#context.config.timing ?? defaultTiming;
     const deadline = clock.monotonicMs() + handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
     while (member.core.role === 'leader' && clock.monotonicMs() < deadline) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      await new Promise<void>((resolve) => clock.after(5, resolve));
     }
   }
 }

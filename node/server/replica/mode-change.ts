@@ -14,7 +14,7 @@ export async function changeMode(
   services: { setLeading(leading: boolean): void; refresh(): void },
   change: ModeChange,
 ): Promise<void> {
-  const { storage, log, clock, config, state, events, status } = context;
+  const { storage, log, clock, config, state, events, signals } = context;
   const { onModeStep } = config;
   const prepared = await storage.prepareModeChange(change, onModeStep);
   const was = storage.raft.standalone();
@@ -46,7 +46,7 @@ export async function changeMode(
       member.campaign();
     }
     services.refresh();
-    status.now();
+    signals.emit('statusDue');
     while (replica.current?.leadership().role !== 'leader' && clock.monotonicMs() < deadlineMs)
       await new Promise<void>((resolve) => clock.after(modeChangePollMs, resolve));
   }

@@ -65,7 +65,7 @@ export class Candidate {
   /** Begins to join: the leader sends the model and the log. @throws QuorateError when this controller is not blank. */
   prepare(invitation: Invitation, from: string): void {
     const { clusterId, generation } = invitation;
-    const { state, log, status } = this.#context;
+    const { state, log, signals } = this.#context;
     this.#refuseUnlessBlank();
     if (this.#isJoining(invitation)) return;
     this.#release();
@@ -73,7 +73,7 @@ export class Candidate {
     state.preparedGeneration = generation;
     log.info('joining', { clusterId, generation, invitedBy: from });
     this.#sources.replica.createMember().start();
-    status.changed();
+    signals.emit('statusChanged');
   }
 
   /** A member that lost its data joins again, and gives no vote before it holds what it may have promised. */
@@ -106,13 +106,13 @@ export class Candidate {
   }
 
   #release(): void {
-    const { state, status } = this.#context;
+    const { state, signals } = this.#context;
     if (state.now !== 'blank') return;
     state.preparedFor = null;
     state.preparedGeneration = undefined;
     this.#sources.services.stop();
     this.#sources.replica.stop();
-    status.changed();
+    signals.emit('statusChanged');
   }
 }
 

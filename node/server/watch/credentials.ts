@@ -2,23 +2,18 @@
  * Tests whether this controller's credentials allow everything that a member needs. A test is necessary because a client
  * cannot read its permissions from NATS.
  */
-import type { Subjects } from '../../../messaging/subjects.js';
-import type { Connections } from '../context/index.js';
+import type { Context } from '../context/index.js';
 
 /** Refused subjects that are remembered. */
 const deniedMax = 32;
 
 export class CredentialTrial {
-  readonly #connections: Connections;
-  readonly #subjects: Subjects;
-  readonly #nodeId: string;
+  readonly #context: Context;
   /** Subjects that NATS refused since they were last tried. */
   readonly #denied = new Set<string>();
 
-  constructor(connections: Connections, subjects: Subjects, nodeId: string) {
-    this.#connections = connections;
-    this.#subjects = subjects;
-    this.#nodeId = nodeId;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Notes a denied subject, which NATS reports on the connection's stream of events. */
@@ -28,9 +23,8 @@ export class CredentialTrial {
 
   /** Uses the subjects of a member, and returns the denied ones. NATS reports these before it answers the following ping. */
   async run(peer: string): Promise<string[]> {
-    const { control, bulk, service } = this.#connections;
-    const subjects = this.#subjects;
-    const own = this.#nodeId;
+    const { connections, subjects, nodeId: own } = this.#context;
+    const { control, bulk, service } = connections;
     this.#denied.clear();
     // The peer counts and drops an empty message.
     control.publish(subjects.raft(peer, own, 'control'), new Uint8Array());

@@ -6,35 +6,22 @@ import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../cluster/clock.js';
-import { type DirectoryStorage, raftFileName } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface DataDirectoryWatchOptions {
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  readonly storage: Pick<DirectoryStorage, 'lostFile'>;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly alarms: Alarms;
-  /** Called with `data-dir-lost` at each look while that lasts, or once with `read-only-disk`. */
-  readonly failed: (error: QuorateError) => void;
-}
+import { raftFileName } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
 
 const lookEveryMs = 250;
 
 export class DataDirectoryWatch {
-  readonly #options: DataDirectoryWatchOptions;
+  readonly #context: Context;
   #stopLooking: (() => void) | undefined;
   #lacking: string | undefined;
 
-  constructor(options: DataDirectoryWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   start(): void {
-    this.#stopLooking = this.#options.clock.every(lookEveryMs, () => this.#look());
+    this.#stopLooking = this.#context.clock.every(lookEveryMs, () => this.#look());
   }
 
   stop(): void {
@@ -43,35 +30,36 @@ export class DataDirectoryWatch {
 
   /** Reports that the controller is out of service because its files are gone. */
   reportLoss(found: string): void {
-    const { nodeId, dataDirectory, log, alarms } = this.#options;
+    const { nodeId, dataDirectory, alarms } = this.#context;
     const message = `${nodeId} is out of service, because ${found}`;
     const remedy = `Do not stop it yet: first save the model that it still holds with \`quorate snapshot create --node ${nodeId}\`. Then put the directory back, or restart it to be refilled by a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE --id ${nodeId} --data-dir ${shellWord(dataDirectory)}\`.`;
-    log.error('data-dir-lost', 'the data directory is gone: out of service', { found, remedy });
-    alarms.raise('data-dir-lost', { code: 'data-dir-lost', severity: 'error', message, remedy });
+    const [code, summary] = ['data-dir-lost', 'the data directory is gone: out of service'] as const;
+    alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }
 
+  /** Signals `data-dir-lost` at each look while that lasts, and `read-only-disk` once. */
   #look(): void {
-    const { storage, dataDirectory, failed } = this.#options;
+    const { storage, dataDirectory, signals } = this.#context;
     const lost = storage.lostFile();
-    if (lost !== null) return failed(new QuorateError('data-dir-lost', lost));
+    if (lost !== null) return void signals.emit('failed', new QuorateError('data-dir-lost', lost));
     const problem = problemOf(dataDirectory);
     if (problem?.code === 'read-only-disk') {
       this.stop();
-      return failed(problem);
+      return void signals.emit('failed', problem);
     }
     this.#reportLack(problem?.code === 'too-many-files' || problem?.code === 'storage-full' ? problem : undefined);
   }
 
   /** Open databases need neither a new inode nor a new descriptor, so writes go on. */
   #reportLack(problem: QuorateError | undefined): void {
-    const { nodeId, log, alarms } = this.#options;
+    const { nodeId, alarms } = this.#context;
     if (problem?.code === this.#lacking) return;
     this.#lacking = problem?.code;
     if (problem === undefined) return alarms.clear('cannot-open-files');
     const { message: found, remedy } = problem;
     const message = `${nodeId} cannot open new files, which snapshots and backups need: ${found}`;
-    log.warn('cannot-open-files', 'new files cannot be opened', { found, remedy });
-    alarms.raise('cannot-open-files', { code: 'cannot-open-files', severity: 'warning', message, remedy });
+    const [code, summary] = ['cannot-open-files', 'new files cannot be opened'] as const;
+    alarms.raise(code, { code, severity: 'warning', message, remedy, summary, fields: { found } });
   }
 }
 

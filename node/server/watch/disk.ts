@@ -1,36 +1,24 @@
 /** Reports a full or slow disk, and its recovery, in status, log and events. Each member reports its own disk. */
 import { formatDuration } from '../../../messaging/text/words.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
-
-export interface DiskNewsOptions {
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly alarms: Alarms;
-  readonly events: Pick<EventPublisher, 'cluster'>;
-}
+import type { Context } from '../context/index.js';
 
 /** The disk must have had room for this long, because a nearly full disk accepts small writes now and then. */
 const calmMs = 3_000;
 const alarmKey = 'storage-full';
 
 export class DiskNews {
-  readonly #options: DiskNewsOptions;
+  readonly #context: Context;
   #told = false;
   #cancel: (() => void) | undefined;
 
-  constructor(options: DiskNewsOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   changed(full: boolean): void {
     this.#cancel?.();
     this.#cancel = undefined;
-    if (!full) this.#cancel = this.#options.clock.after(calmMs, () => this.#free());
+    if (!full) this.#cancel = this.#context.clock.after(calmMs, () => this.#free());
     else if (!this.#told) this.#full();
   }
 
@@ -39,19 +27,19 @@ export class DiskNews {
     this.#cancel?.();
     if (!this.#told) this.#full(message);
     // If the next attempt fails, it raises the alarm again.
-    this.#cancel = this.#options.clock.after(3 * calmMs, () => this.#free());
+    this.#cancel = this.#context.clock.after(3 * calmMs, () => this.#free());
   }
 
   speedChanged(isSlow: boolean, syncMs: number): void {
-    const { nodeId, dataDirectory, log, alarms } = this.#options;
+    const { nodeId, dataDirectory, log, alarms } = this.#context;
     if (!isSlow) {
       log.info('the disk is no longer reported as slow');
       return alarms.clear('disk-slow');
     }
     const message = `the disk of ${nodeId} is slow: a sync took ${formatDuration(syncMs)} or more, which can delay writes and elections`;
     const remedy = `Check the load and the I/O limits of the disk of ${dataDirectory} (\`iostat -x 1\`), or move the directory to a faster disk.`;
-    log.warn('disk-slow', 'the disk is slow', { syncMs, remedy });
-    alarms.raise('disk-slow', { code: 'disk-slow', severity: 'warning', message, remedy });
+    const summary = 'the disk is slow';
+    alarms.raise('disk-slow', { code: 'disk-slow', severity: 'warning', message, remedy, summary, fields: { syncMs } });
   }
 
   stop(): void {
@@ -59,17 +47,17 @@ export class DiskNews {
   }
 
   #full(why?: string): void {
-    const { nodeId, dataDirectory, log, alarms, events } = this.#options;
+    const { nodeId, dataDirectory, alarms, events } = this.#context;
     this.#told = true;
     const message = why ?? `the disk of ${nodeId} is full: it accepts no writes, but serves reads`;
     const remedy = `Free space on the disk of ${dataDirectory}; ${nodeId} then continues by itself.`;
-    log.error('storage-full', 'the disk is full', { found: message, remedy });
-    alarms.raise(alarmKey, { code: 'storage-full', severity: 'error', message, remedy });
+    const summary = 'the disk is full';
+    alarms.raise(alarmKey, { code: alarmKey, severity: 'error', message, remedy, summary, fields: { found: message } });
     events.cluster('storage.full', { peers: [{ id: nodeId }], message });
   }
 
   #free(): void {
-    const { nodeId, log, alarms, events } = this.#options;
+    const { nodeId, log, alarms, events } = this.#context;
     if (!this.#told) return;
     this.#told = false;
     log.info('there is room on the disk again');

@@ -2,46 +2,34 @@
  * Checks whether NATS carries messages as large as controllers send. With a lower limit, events, entries and snapshots get
  * lost, although no single message ends a process. The alarm makes this visible before it causes harm.
  */
-import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface PayloadWatchOptions {
-  readonly connection: Pick<NatsConnection, 'info'>;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly log: Log;
-  readonly clock: Clock;
-  /** The limit that a new connection would get. Rejects if no server answers. */
-  readonly ask: () => Promise<number>;
-  /** Connects again, because a server announces its limits only to new connections. */
-  readonly reconnect: () => void;
-}
+import type { Context } from '../context/index.js';
+import { openTrialConnection } from './trial-connection.js';
 
 const code = 'nats-max-payload';
 /** While the limit is too low, the servers are asked at this interval whether it has changed. */
 const askEveryMs = 5_000;
 
 export class PayloadWatch {
-  readonly #options: PayloadWatchOptions;
+  readonly #context: Context;
   #cancel: (() => void) | undefined;
 
-  constructor(options: PayloadWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Checks the limit at the start and after each reconnect, because the server may be another one, or have new settings. */
   look(): void {
-    const { connection, alarms, log } = this.#options;
+    const { connection, alarms } = this.#context;
     const bytes = connection.info?.max_payload;
     if (bytes === undefined) return;
     this.stop();
     if (bytes >= maxPayloadNeededBytes) return alarms.clear(code);
     const message = `NATS accepts messages of up to ${bytes} bytes, but ${maxPayloadNeededBytes} are needed: larger messages are not sent`;
     const remedy = `Set max_payload of the NATS servers to at least ${maxPayloadNeededBytes} (the default is 1 MiB), and reload them (\`nats-server --signal reload\`). Controllers notice within seconds.`;
-    log.warn(code, 'max_payload of the NATS server is too small', { bytes, neededBytes: maxPayloadNeededBytes });
-    alarms.raise(code, { code, severity: 'error', message, remedy });
+    const summary = 'max_payload of the NATS server is too small';
+    const fields = { bytes, neededBytes: maxPayloadNeededBytes };
+    alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields });
     this.#askLater();
   }
 
@@ -51,15 +39,24 @@ export class PayloadWatch {
   }
 
   #askLater(): void {
-    this.#cancel = this.#options.clock.after(askEveryMs, () => void this.#ask());
+    this.#cancel = this.#context.clock.after(askEveryMs, () => void this.#ask());
   }
 
   async #ask(): Promise<void> {
-    const { ask, reconnect } = this.#options;
-    const bytes = await ask().catch(() => 0);
+    const bytes = await this.#limitOfNewConnection().catch(() => 0);
     if (this.#cancel === undefined) return;
     // Each new connection checks the limit again.
-    if (bytes >= maxPayloadNeededBytes) reconnect();
+    if (bytes >= maxPayloadNeededBytes)
+      for (const each of Object.values(this.#context.connections)) each.reconnect().catch(() => undefined);
     this.#askLater();
+  }
+
+  async #limitOfNewConnection(): Promise<number> {
+    const connection = await openTrialConnection(this.#context);
+    // The limit of an account arrives after the login.
+    await connection.flush();
+    const bytes = connection.info?.max_payload ?? 0;
+    await connection.close();
+    return bytes;
   }
 }

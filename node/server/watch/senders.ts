@@ -4,15 +4,7 @@
  * process with the id of this controller, because all others take the two for one.
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface SenderWatchOptions {
-  readonly clock: Clock;
-  readonly alarms: Alarms;
-  readonly log: Log;
-}
+import type { Context } from '../context/index.js';
 
 /** The alarm stays for this long after the last such message. */
 const alarmMs = 10 * 60_000;
@@ -21,18 +13,18 @@ const code = 'sender-mismatch';
 const twinGoneMs = 10_000;
 
 export class SenderWatch {
-  readonly #options: SenderWatchOptions;
+  readonly #context: Context;
   #stopTimer: (() => void) | undefined;
   #stopTwinTimer: (() => void) | undefined;
   rejected = 0;
 
-  constructor(options: SenderWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** `claimed`: the sender named in the message; `bound`: the sender named by the subject. */
   mismatch(what: string, claimed: string, bound: string): void {
-    const { clock, alarms, log } = this.#options;
+    const { clock, alarms, log } = this.#context;
     this.rejected += 1;
     const [inContent, onSubject] = [shown(claimed), shown(bound)];
     log.warn(code, 'a message names another sender than its subject; it was dropped', {
@@ -50,7 +42,7 @@ export class SenderWatch {
 
   /** A status with this controller's id that another process has sent. */
   twin({ node, startedAt, clusterId }: NodeStatus): void {
-    const { clock, alarms } = this.#options;
+    const { clock, alarms } = this.#context;
     alarms.raise('id-in-use', {
       code: 'id-in-use',
       severity: 'error',

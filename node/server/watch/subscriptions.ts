@@ -2,48 +2,33 @@
  * Reports subscriptions that NATS has refused because of a limit of the server, account or user. The connection stays up, and
  * the messages of those subjects silently never arrive.
  */
-import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
+import { NatsEvents } from '../../../messaging/nats/connection.js';
 import { exceededLimitOf } from '../../../messaging/nats/failure.js';
 import { controllerSubscriptionsNeeded } from '../../../messaging/nats/needs.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Connections } from '../context/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface SubscriptionWatchOptions {
-  readonly nodeId: string;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly log: Log;
-  readonly clock: Clock;
-  /** Opens another connection with the controller's credentials. */
-  readonly connect: () => Promise<NatsConnection>;
-  /** Prefix of subjects to which the controller may subscribe. */
-  readonly inbox: string;
-  /** Connects again, which repeats all subscriptions. */
-  readonly reconnect: (connection: keyof Connections) => void;
-}
+import type { Connections, Context } from '../context/index.js';
+import { openTrialConnection } from './trial-connection.js';
 
 const code = 'nats-subscriptions';
 /** While subscriptions are missing, a trial connection tests at this interval whether the limit was raised. */
 const askEveryMs = 5_000;
 
 export class SubscriptionWatch {
-  readonly #options: SubscriptionWatchOptions;
+  readonly #context: Context;
   /** Names of the connections that lack a subscription. */
   readonly #lacking = new Set<keyof Connections>();
   #cancel: (() => void) | undefined;
 
-  constructor(options: SubscriptionWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   refused(connection: keyof Connections): void {
-    const { nodeId, alarms, log, clock } = this.#options;
+    const { nodeId, alarms, clock } = this.#context;
     this.#lacking.add(connection);
     const message = `NATS refuses subscriptions of ${nodeId} because of a limit, so requests or messages of routers do not reach it`;
     const remedy = `Allow at least ${controllerSubscriptionsNeeded} subscriptions per connection: \`subs\` of the account and the user, and max_subscriptions of the servers. Controllers notice within seconds.`;
-    log.warn(code, 'NATS refuses subscriptions', { connection });
-    alarms.raise(code, { code, severity: 'error', message, remedy });
+    const summary = 'NATS refuses subscriptions';
+    alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { connection } });
     this.#cancel ??= clock.after(askEveryMs, () => void this.#ask());
   }
 
@@ -51,7 +36,7 @@ export class SubscriptionWatch {
   disconnected(connection: keyof Connections): void {
     if (!this.#lacking.delete(connection) || this.#lacking.size > 0) return;
     this.stop();
-    this.#options.alarms.clear(code);
+    this.#context.alarms.clear(code);
   }
 
   stop(): void {
@@ -63,13 +48,14 @@ export class SubscriptionWatch {
     const asking = this.#cancel;
     const isRaised = await this.#allowsEnough().catch(() => false);
     if (this.#cancel !== asking) return;
-    this.#cancel = this.#options.clock.after(askEveryMs, () => void this.#ask());
-    if (isRaised) for (const connection of this.#lacking) this.#options.reconnect(connection);
+    this.#cancel = this.#context.clock.after(askEveryMs, () => void this.#ask());
+    // A new connection repeats all subscriptions.
+    if (isRaised) for (const name of this.#lacking) this.#context.connections[name].reconnect().catch(() => undefined);
   }
 
   async #allowsEnough(): Promise<boolean> {
-    const { connect, inbox } = this.#options;
-    const connection = await connect();
+    const inbox = this.#context.subjects.inbox('controller', this.#context.nodeId);
+    const connection = await openTrialConnection(this.#context);
     let isRefused = false;
     void (async () => {
       for await (const status of connection.status())

@@ -4,36 +4,9 @@
  */
 import { parentPort } from 'node:worker_threads';
 import { toQuorateError } from '../../../messaging/errors.js';
-import { removeDatabase } from '../directory/files.js';
-import { rewriteCopy } from '../exchange/mode-change.js';
-import { makeRestoredModel } from '../exchange/restored-model.js';
-import { checkModel } from '../model/check-model.js';
-import { compareRestore } from './compare-restore.js';
 import { serveFolderJobs } from './folder-jobs.js';
-import { inspectSnapshot } from './inspect.js';
-import type { Job, JobOutcome, JobResult } from './worker.js';
-import { copyModel, writeSnapshot } from './write-snapshot.js';
-
-function perform(job: Job): JobResult[Job['job']] {
-  switch (job.job) {
-    case 'write-snapshot':
-      return writeSnapshot((path) => copyModel(job.modelPath, path), job.path, job.author);
-    case 'inspect-snapshot':
-      return inspectSnapshot(job.path);
-    case 'copy-for-mode':
-      removeDatabase(job.path);
-      copyModel(job.modelPath, job.path);
-      rewriteCopy(job.path, job.change, job.nodeId);
-      return null;
-    case 'check-model':
-      return checkModel(job.modelPath);
-    case 'make-restored-model':
-      makeRestoredModel(job);
-      return null;
-    case 'compare-restore':
-      return compareRestore(job.modelPath, job.path);
-  }
-}
+import { perform } from './jobs.js';
+import type { Job, JobOutcome } from './worker.js';
 
 function outcome(job: Job): JobOutcome {
   try {

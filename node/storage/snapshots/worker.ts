@@ -48,14 +48,21 @@ const jobsMax = 8;
 /** A restore is several jobs in a row, and starting a thread takes longer than most of them. */
 const idleMaxMs = 10_000;
 
+export type JobRunner = (job: Job) => Promise<JobResult[Job['job']]>;
+
 export class StorageWorker {
+  readonly #runJob: JobRunner;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
+
+  constructor(runJob: JobRunner = runInThread) {
+    this.#runJob = runJob;
+  }
 
   /** Runs a job. Rejects with the job's error. */
   run<J extends Job>(job: J): Promise<JobResult[J['job']]> {
     // The thread answers each job with its own result.
-    return this.inTurn(() => runInThread(job)) as Promise<JobResult[J['job']]>;
+    return this.inTurn(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
   }
 
   /** Runs work with its own thread in turn with the jobs, and never beside them. */

@@ -1,0 +1,49 @@
+/** Decides how a controller begins, from its settings and what its data directory holds. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { decideStart, type StartAction } from '../../cluster/start/decide-start.js';
+import { inspectDirectory } from '../../storage/index.js';
+import type { ControllerConfig } from '../config.js';
+
+export type Beginning =
+  | 'blank'
+  | 'bootstrap'
+  | 'restore'
+  | 'begin-standalone'
+  | 'start-standalone'
+  | 'member'
+  | 'removed';
+
+/**
+ * The caller holds the lock of the directory. `ignored`: settings that have no effect on this directory.
+ * @throws QuorateError where the start-up table refuses to start.
+ */
+export function decideBeginning(config: ControllerConfig): { how: Beginning; ignored: readonly string[] } {
+  const outcome = decideStart(inspectDirectory(config.dataDirectory, { lockedByUs: true }), {
+    clusterName: config.cluster,
+    nodeId: config.nodeId,
+    bootstrap: config.bootstrap,
+    standalone: config.standalone,
+    restoreFrom: config.restoreFrom,
+    recover: false,
+  });
+  if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
+  return { how: beginningOf(outcome.outcome), ignored: outcome.ignored };
+}
+
+function beginningOf(action: StartAction): Beginning {
+  switch (action) {
+    case 'start-blank':
+      return 'blank';
+    case 'start-member':
+      return 'member';
+    case 'serve-as-removed':
+      return 'removed';
+    case 'bootstrap':
+    case 'begin-standalone':
+    case 'start-standalone':
+    case 'restore':
+      return action;
+    case 'recover':
+      throw new QuorateError('ambiguous-state', 'a recovery is not begun by a start');
+  }
+}

@@ -1,0 +1,30 @@
+/** The jobs of storage that read or write whole files. They block their thread: see `worker.ts`. */
+import { removeDatabase } from '../directory/files.js';
+import { rewriteCopy } from '../exchange/mode-change.js';
+import { makeRestoredModel } from '../exchange/restored-model.js';
+import { checkModel } from '../model/check-model.js';
+import { compareRestore } from './compare-restore.js';
+import { inspectSnapshot } from './inspect.js';
+import type { Job, JobResult } from './worker.js';
+import { copyModel, writeSnapshot } from './write-snapshot.js';
+
+export function perform(job: Job): JobResult[Job['job']] {
+  switch (job.job) {
+    case 'write-snapshot':
+      return writeSnapshot((path) => copyModel(job.modelPath, path), job.path, job.author);
+    case 'inspect-snapshot':
+      return inspectSnapshot(job.path);
+    case 'copy-for-mode':
+      removeDatabase(job.path);
+      copyModel(job.modelPath, job.path);
+      rewriteCopy(job.path, job.change, job.nodeId);
+      return null;
+    case 'check-model':
+      return checkModel(job.modelPath);
+    case 'make-restored-model':
+      makeRestoredModel(job);
+      return null;
+    case 'compare-restore':
+      return compareRestore(job.modelPath, job.path);
+  }
+}
