@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
-import type { ConnectionOptions } from '../nats/connection.js';
+import { type ConnectionOptions, openConnection } from '../nats/connection.js';
 import type { IndexType } from '../position.js';
 import { protocolVersion, supportedVersions, type VersionRange, versionRangeSchema } from '../protocol.js';
 import {
@@ -111,10 +111,15 @@ export interface RouterClient {
  * model is kept only in memory, so a restarted router fetches all of it.
  * @throws QuorateError `invalid-config`
  */
-export async function connectRouter(options: RouterOptions): Promise<RouterClient> {
+export function connectRouter(options: RouterOptions): Promise<RouterClient> {
+  return connectRouterWith(openConnection, options);
+}
+
+/** Like {@link connectRouter}, on connections that `open` makes. The simulator passes its own. */
+export async function connectRouterWith(open: typeof openConnection, options: RouterOptions): Promise<RouterClient> {
   checkOptions(options);
   const path = join(options.dataDirectory, endpointFileName);
-  const client = new NatsRouterClient(options, path);
+  const client = new NatsRouterClient(options, path, open);
   client.begin(await readEndpointFile(path, options.cluster));
   return client;
 }
@@ -153,7 +158,7 @@ class NatsRouterClient implements RouterClient {
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
-  constructor(options: RouterOptions, path: string) {
+  constructor(options: RouterOptions, path: string, open: typeof openConnection) {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
     this.#log = options.log ?? (() => {});
@@ -179,6 +184,7 @@ class NatsRouterClient implements RouterClient {
     this.#link = new RouterLink({
       cluster: options.cluster,
       router: options.id,
+      open,
       connection: options.credentials ?? {},
       servers: () =>
         serverListsOf(

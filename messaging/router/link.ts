@@ -21,6 +21,8 @@ export interface LinkOptions {
   readonly cluster: string;
   readonly router: string;
   readonly connection: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
+  /** Default: `openConnection`. */
+  readonly open?: typeof openConnection;
   /** The servers to try now: see `serverListsOf`. */
   readonly servers: () => readonly (readonly string[])[];
   readonly clock: RouterClock;
@@ -125,11 +127,11 @@ export class RouterLink {
   }
 
   async #connect(): Promise<void> {
-    const { handlers, clock, connection: credentials, router, servers } = this.#options;
+    const { handlers, clock, connection: credentials, router, servers, open = openConnection } = this.#options;
     const lists = servers();
     this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
     try {
-      const connection = await openConnection({
+      const connection = await open({
         ...credentials,
         servers: this.#serversInUse,
         inOrder: true,

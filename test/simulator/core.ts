@@ -7,7 +7,7 @@ import type { Coverage } from './coverage.js';
 import type { Profile } from './plan.js';
 import type { Outcome } from './simulation.js';
 
-export type World = Profile | 'core';
+export type World = Profile | 'core' | 'fleet';
 
 const stepsEach = 1_000;
 

@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { readArguments, refuse, type Usage } from '../support/options.js';
 import { simulateCore, type World } from './core.js';
 import { type Coverage, describeCoverage, neverReached } from './coverage.js';
+import { simulateFleet } from './fleet/index.js';
 import { keptSchedules } from './kept.js';
 import { makePlan, type Plan, type Profile, profiles } from './plan.js';
 import { minimise, type Reduction, reduce } from './reduction.js';
@@ -19,6 +20,7 @@ const usage: Usage = {
     ['--seeds 10000', 'from fresh seeds, on all cores'],
     ['--seeds 10000 --from 1', 'from these seeds'],
     ['--minutes 10 --seeds 1000000', 'as many as ten minutes hold'],
+    ['--profile fleet --seeds 100', 'whole controllers with their routers and clients'],
     ['--seeds 50000 --json > 1.json', 'a long run, in pieces'],
     ['--sum 1.json 2.json', 'adds up what such runs have written'],
     ['--seed 42 --trace', 'one world, with everything that happens in it'],
@@ -30,7 +32,7 @@ const { values, positionals } = readArguments(usage, {
   seeds: { type: 'string', number: 'whole', default: '1000', describe: 'how many schedules' },
   from: { type: 'string', number: 'whole', describe: 'the first seed; otherwise made from the time' },
   jobs: { type: 'string', number: 'whole', describe: 'schedules at a time; otherwise as many as there are cores' },
-  profile: { type: 'string', describe: `one of ${profiles.join(', ')}, core; otherwise drawn from the seed` },
+  profile: { type: 'string', describe: `one of ${profiles.join(', ')}, core, fleet; otherwise drawn from the seed` },
   failures: { type: 'string', number: 'whole', default: '5', describe: 'ends after so many' },
   minutes: { type: 'string', number: 'any', describe: 'ends after so long' },
   json: { type: 'boolean', default: false, describe: 'for machines' },
@@ -43,7 +45,7 @@ const { values, positionals } = readArguments(usage, {
 });
 
 function profileNamed(name: string | undefined): World | undefined {
-  if (name === 'core') return name;
+  if (name === 'core' || name === 'fleet') return name;
   const profile = profiles.find((each) => each === name);
   if (name !== undefined && profile === undefined) refuse(usage, `there is no profile ${name}`);
   return profile;
@@ -164,15 +166,18 @@ function perSecond({ schedules, elapsedMs }: Summary): string {
   return ((schedules / Math.max(1, elapsedMs)) * 1_000).toFixed(0);
 }
 
-function runCore(seed: number): boolean {
-  const { violation } = simulateCore(seed);
-  console.log(violation?.text ?? 'nothing is wrong');
+/** One schedule of a world that has no plan. */
+async function runUnplanned(world: 'core' | 'fleet', seed: number): Promise<boolean> {
+  const onTrace = values.trace ? console.log : undefined;
+  const { violation } = world === 'core' ? simulateCore(seed) : await simulateFleet(seed, onTrace);
+  console.log(violation === undefined ? 'nothing is wrong' : `${violation.check}: ${violation.text}`);
   return violation === undefined;
 }
 
 function showCoverage(coverage: Coverage): void {
-  const core = Object.entries(coverage).filter(([what]) => what.startsWith('core: '));
-  if (core.length > 0) return console.log(core.map(([what, times]) => `${what.slice(6)} ${times}`).join(', '));
+  const prefix = /^(core|fleet): /;
+  const own = Object.entries(coverage).filter(([what]) => prefix.test(what));
+  if (own.length > 0) return console.log(own.map(([what, times]) => `${what.replace(prefix, '')} ${times}`).join(', '));
   for (const line of describeCoverage(coverage)) console.log(line);
   const missed = neverReached(coverage);
   console.log(missed.length === 0 ? '\nall of this was reached' : `\nnever reached: ${missed.join('; ')}`);
@@ -181,7 +186,8 @@ function showCoverage(coverage: Coverage): void {
 async function showFailures(failures: readonly Failure[], profile: World | undefined): Promise<void> {
   for (const { seed, check, text } of failures) {
     console.log(`\nseed ${seed}: ${check}: ${text}\n  ${commandFor(seed, profile)} --trace`);
-    if (check !== 'no answer' && profile !== 'core') await showMinimal(makePlan(seed, profile), profile, check);
+    if (check !== 'no answer' && profile !== 'core' && profile !== 'fleet')
+      await showMinimal(makePlan(seed, profile), profile, check);
   }
   console.log(failures.length === 0 ? 'nothing is wrong' : `${failures.length} failed`);
 }
@@ -192,10 +198,13 @@ else {
   Error.stackTraceLimit = values.trace ? 10 : 0;
   const profile = profileNamed(values.profile);
   const one = values.kept === undefined ? undefined : keptPlan(Number(values.kept));
-  if (profile === 'core' && values.seed !== undefined) process.exitCode = runCore(Number(values.seed)) ? 0 : 1;
+  const seed = values.seed === undefined ? undefined : Number(values.seed);
+  let isWell: boolean;
+  if (profile === 'core' || profile === 'fleet')
+    isWell = seed === undefined ? await runMany(profile) : await runUnplanned(profile, seed);
   else {
-    const plan = values.seed === undefined || profile === 'core' ? one : makePlan(Number(values.seed), profile);
-    const isWell = plan === undefined || profile === 'core' ? await runMany(profile) : await runOne(plan, profile);
-    process.exitCode = isWell ? 0 : 1;
+    const plan = seed === undefined ? one : makePlan(seed, profile);
+    isWell = plan === undefined ? await runMany(profile) : await runOne(plan, profile);
   }
+  process.exitCode = isWell ? 0 : 1;
 }

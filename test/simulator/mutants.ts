@@ -26,6 +26,7 @@ const usage: Usage = {
 
 const values = readOptions(usage, {
   only: { type: 'string', describe: 'those whose name holds this' },
+  profile: { type: 'string', describe: 'those that need this profile' },
   seeds: { type: 'string', number: 'whole', default: '50000', describe: 'schedules at most for each' },
   from: { type: 'string', number: 'whole', default: '1', describe: 'the first seed' },
   jobs: { type: 'string', number: 'whole', describe: 'mutants at a time; otherwise as many as there are cores' },
@@ -90,8 +91,10 @@ function runSimulator(folder: string, from: number, seeds: number, profile: stri
 }
 
 async function main(): Promise<void> {
-  const chosen = mutations.filter((each) => values.only === undefined || each.name.includes(values.only));
-  if (chosen.length === 0) refuse(usage, `no mutant has ${values.only} in its name`);
+  const chosen = mutations
+    .filter((each) => values.only === undefined || each.name.includes(values.only))
+    .filter((each) => values.profile === undefined || each.profile === values.profile);
+  if (chosen.length === 0) refuse(usage, 'no mutant has that name and profile');
   const results: Result[] = [];
   const waiting = [...chosen.entries()];
   const jobs = values.jobs === undefined ? availableParallelism() : Number(values.jobs);

@@ -14,6 +14,7 @@
  */
 
 import type { World } from './core.js';
+import { fleetMutations } from './fleet/mutations.js';
 
 export interface Mutation {
   readonly name: string;
@@ -31,6 +32,7 @@ export interface Mutation {
 const raft = (file: string) => `node/raft/${file}.js`;
 
 export const mutations: readonly Mutation[] = [
+  ...fleetMutations,
   // -------------------------------------------------------------------------------------------------------------- durability
   {
     name: 'vote not persisted',

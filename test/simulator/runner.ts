@@ -35,7 +35,7 @@ export interface Summary {
 }
 
 /** Seeds that are handed to a worker at once. */
-const rangeSize = 50;
+const rangeSizeOf = (profile: World | undefined): number => (profile === 'fleet' ? 5 : 50);
 /** A schedule takes milliseconds of processor time; one that takes so much does not come back. */
 const hangCpuMs = 60_000;
 /** A schedule that hangs uses no CPU time. The limit is high, because a run at low priority may wait for minutes. */
@@ -85,7 +85,7 @@ export async function runSchedules(options: RunOptions): Promise<Summary> {
     if (isOver()) return undefined;
     const range = {
       from: next,
-      until: Math.min(next + rangeSize, end),
+      until: Math.min(next + rangeSizeOf(options.profile), end),
       profile: options.profile,
       failuresMax: options.failuresMax,
     };

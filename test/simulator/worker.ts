@@ -4,7 +4,7 @@ import { simulateCore, type World } from './core.js';
 import { addCoverage, type Coverage } from './coverage.js';
 import { makePlan } from './plan.js';
 import type { Failure } from './runner.js';
-import { simulate } from './simulation.js';
+import { type Outcome, simulate } from './simulation.js';
 
 export interface Range {
   readonly from: number;
@@ -27,6 +27,13 @@ export interface Report {
 Error.stackTraceLimit = 0;
 const { currentSeed } = workerData as { readonly currentSeed: Float64Array };
 
+async function runOne(seed: number, profile: World | undefined): Promise<Outcome> {
+  if (profile === 'core') return simulateCore(seed);
+  // Only this world loads whole controllers.
+  if (profile === 'fleet') return (await import('./fleet/index.js')).simulateFleet(seed);
+  return simulate(makePlan(seed, profile));
+}
+
 async function runRange({ from, until, profile, failuresMax }: Range): Promise<Report> {
   const sum = {
     schedules: 0,
@@ -38,7 +45,7 @@ async function runRange({ from, until, profile, failuresMax }: Range): Promise<R
   };
   for (let seed = from; seed < until && sum.failures.length < failuresMax; seed += 1) {
     currentSeed[0] = seed;
-    const outcome = profile === 'core' ? simulateCore(seed) : await simulate(makePlan(seed, profile));
+    const outcome = await runOne(seed, profile);
     sum.schedules += 1;
     sum.events += outcome.events;
     sum.operations += outcome.operations;
