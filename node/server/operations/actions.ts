@@ -2,18 +2,11 @@
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isUnheard } from '../../../messaging/health/voters.js';
-import type { ModelComparison } from '../../../messaging/model-comparison.js';
-import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
 import type { WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
-import type { Subjects } from '../../../messaging/subjects.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { propose, refusalOf } from '../../cluster/callers/requests.js';
-import type { Clock } from '../../cluster/clock.js';
 import type { Replica } from '../../cluster/replica.js';
-import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
-import type { Transport } from '../../cluster/transport/index.js';
 import {
   invitationOf,
   type MembershipAnswer,
@@ -22,48 +15,16 @@ import {
 } from '../../cluster/transport/peer-messages.js';
 import { encodeMembershipContext, isUnderWay, type OperationRecord, raisedGates } from '../../model/index.js';
 import type { RaftStatus } from '../../raft/index.js';
-import type { ControllerStorage } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import { inWords, workflowOf } from '../../workflows/all.js';
 import type { Facts, Probe } from '../../workflows/facts.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
 import { progressViews } from '../publish/status.js';
-import { endpointsOf, type RouterService } from '../routers/index.js';
-import type { StatusBoard } from '../watch/status-board.js';
+import { endpointsOf } from '../routers/index.js';
 import { adoptRouters, gatherAdoption } from './adoption-actions.js';
 import { OperationLog } from './log.js';
-import { createModeActions, type ModeSources } from './mode-actions.js';
+import { createModeActions } from './mode-actions.js';
 import { createRestoreActions } from './restore-actions.js';
-import type { RestoreFiles } from './restore-files.js';
-
-export interface WorkflowSources {
-  readonly nodeId: string;
-  readonly cluster: string;
-  readonly replica: Replica;
-  readonly storage: ControllerStorage;
-  readonly board: StatusBoard;
-  readonly transport: Transport;
-  readonly snapshotServer: SnapshotServer;
-  readonly connection: NatsConnection;
-  readonly subjects: Subjects;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly tickMs: number;
-  readonly protocol: VersionRange;
-  readonly events: EventPublisher;
-  readonly alarms: Alarms;
-  readonly restoreFiles: RestoreFiles;
-  readonly mode: ModeSources;
-  readonly backupDirectory: string;
-  /** Compacts this member's log up to the position of its model. */
-  readonly compactLog: () => Promise<number>;
-  readonly compare: (nodes: readonly string[]) => Promise<ModelComparison>;
-  /** Called when an operation begins, progresses or ends, so that the status shows it. */
-  readonly onChange: () => void;
-  routers(): RouterService | undefined;
-}
+import type { WorkflowSources } from './sources.js';
 
 /** Code of the alarm. */
 const unknownOperation = 'unknown-operation';

@@ -5,7 +5,8 @@ import type { RequestContext } from '../../cluster/callers/requests.js';
 import { readBarrier } from '../../cluster/callers/requests.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
-import { createActions, type WorkflowSources } from './actions.js';
+import { createActions } from './actions.js';
+import type { WorkflowSources } from './sources.js';
 
 /** The same refusal is told again after this time. */
 const sameRefusalMs = 60_000;

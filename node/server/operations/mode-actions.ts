@@ -9,24 +9,13 @@ import type { Actions } from '../../workflows/actions.js';
 import type { ModeFacts } from '../../workflows/facts.js';
 import { RouterArrival, readerOf } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
-import type { WorkflowSources } from './actions.js';
+import type { ModeSources, WorkflowSources } from './sources.js';
 
 type ModeActions = Pick<Actions, 'allPublished' | 'changeMode' | 'routersArrived'>;
 
 export interface ModeWork {
   readonly gather: () => Promise<ModeFacts>;
   readonly actions: ModeActions;
-}
-
-/** Functions of the server, because only the controller itself can change its mode. */
-export interface ModeSources {
-  /** Resolves when the controller serves in the new mode; see `Actions.changeMode`. */
-  readonly change: (change: ModeChange) => Promise<void>;
-  /** Subjects that a member uses and that NATS denies here, found by trying them. */
-  readonly deniedSubjects: () => Promise<readonly string[]>;
-  /** How long the service for routers has listened, in milliseconds. */
-  readonly routersHeardForMs: () => number;
-  readonly routerHeartbeatMs: number;
 }
 
 /** After this many heartbeat intervals, every connected router has been heard. */

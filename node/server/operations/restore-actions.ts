@@ -12,8 +12,8 @@ import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
-import type { WorkflowSources } from './actions.js';
 import { succeed } from './adoption-actions.js';
+import type { WorkflowSources } from './sources.js';
 
 const askTimeoutMs = 3_000;
 
