@@ -179,9 +179,9 @@ test('progress within a step of an operation is no line of its own', (t) => {
 test('every code of the table is used somewhere, so that the docs explain nothing that is never said', (t) => {
   const sources = filesBelow(path.join(checkoutRoot, 'node')).filter((file) => !file.endsWith('log-codes.ts'));
   const all = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
-  const unused = Object.keys(logCodes).filter(
-    (code) => !new RegExp(`(?:\\b(?:warn|error|log)\\(\\s*|\\bcode = )'${code}'`).test(all),
-  );
+  // An alarm with a summary is logged under its own code.
+  const before = String.raw`\b(?:warn|error|log)\??\.?\(\s*|\b(?:code|alarmKey|lateAlarm) = |\[code, summary\] = \[|\bcode: `;
+  const unused = Object.keys(logCodes).filter((code) => !new RegExp(`(?:${before})'${code}'`).test(all));
   t.deepEqual(unused, []);
 });
 
