@@ -209,8 +209,8 @@ export const apiVerbs = {
         kind: entityKindSchema.optional(),
         /** Name or id of the entity. A deleted entity is found, too. */
         ref: entityNameSchema.optional(),
-        /** Only changes with an index below this one, or `next` of the previous page, which may be negative. */
-        before: z.int().optional(),
+        /** Only changes with an index below this one, or `next` of the previous page. */
+        before: z.int().min(1).optional(),
         /** Only changes up to this position, such as `r42@3`. It may belong to an earlier timeline. */
         through: z.string().max(32).optional(),
         limit: z.int().min(1).max(500).default(50),

@@ -121,16 +121,24 @@ export class Counts {
 
 type Answer = ApiResult<'model.history'>;
 
+/** Cursors are at least 1, but rows of earlier timelines may be below that. They get the numbers just under this one. */
+const cursorOfRowZero = 2 ** 48;
+const cursorOf = (row: number): number => (row >= 1 ? row : cursorOfRowZero + row);
+const rowOfCursor = (cursor: number): number =>
+  cursor > cursorOfRowZero / 2 && cursor <= cursorOfRowZero ? cursor - cursorOfRowZero : cursor;
+
 export async function answerHistory(journal: Journal, params: ApiParsedParams<'model.history'>): Promise<Answer> {
   const { kind, ref, through, limit } = params;
   const meta = metaOf(journal);
   const last = through === undefined ? null : rowAt(meta, through);
-  const before = last === null ? params.before : last.row + 1;
+  const given = params.before === undefined ? undefined : rowOfCursor(params.before);
+  const before = last === null ? given : last.row + 1;
   const found =
     kind === undefined || ref === undefined
       ? await commandsBefore(journal, meta, before, limit)
       : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, limit });
-  return { ...found, position: meta.position, forgotten: journalBeginning(meta) };
+  const next = found.next === null ? null : cursorOf(found.next);
+  return { changes: found.changes, next, position: meta.position, forgotten: journalBeginning(meta) };
 }
 
 type Page = Pick<Answer, 'changes' | 'next'>;

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
-import type { ApiParams } from '../../../messaging/schemas/api.js';
+import type { ApiParams, ApiResult } from '../../../messaging/schemas/api.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { clusterName, type Site } from './site.js';
 
@@ -56,6 +56,17 @@ export class Clients {
     const [id, requestId] = [`s${this.requests}`, randomUUID()];
     await this.api.request('model.create', draftOf(id), { requestId, timeoutMs });
     this.acknowledged.set(id, requestId);
+  }
+
+  /** Reads the history in small pages, across all timelines. */
+  async checkHistory(): Promise<void> {
+    const expected = new Set([...this.acknowledged.keys()].filter((id) => !this.forgotten.has(id)));
+    for (let before: number | null | undefined; before !== null; ) {
+      const page: ApiResult<'model.history'> = await this.api.request('model.history', { before, limit: 2 });
+      for (const { entity } of page.changes) expected.delete(entity.id);
+      before = page.next;
+    }
+    if (expected.size > 0) this.#site.violate('history lost', `it lacks ${[...expected].join(', ')}`);
   }
 
   /** Reads an acknowledged entity, and sends the request that created it again. Any failure but a wrong answer is ignored. */

@@ -207,6 +207,7 @@ const migration: Episode = async (fleet) => {
     machine.start();
     await fleet.run({ workflow: 'join', node: machine.id });
   }
+  await fleet.clients.checkHistory();
 };
 
 /** Two different writes under one request id, at the same moment. */

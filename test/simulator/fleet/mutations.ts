@@ -67,9 +67,9 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'files that were copied over are not noticed',
-    file: 'node/storage/log/raft-store.js',
-    find: 'return isOverwritten || ',
-    replace: 'return ',
+    file: 'node/storage/directory/origin.js',
+    find: 'new WriteMark(dirname(path)).showsCopy(mark)',
+    replace: 'false',
     why: 'A member that went back in time votes for one that lacks acknowledged writes.',
   },
   {
