@@ -590,7 +590,7 @@ export class Checker {
   /** The member's status must match the facts. */
   #checkBeliefs(record: Remembered, member: Watched): void {
     const { id, disk } = record;
-    const { stable, firstIndex, applied, configuration, transferTarget } = member.status();
+    const { stable, firstIndex, applied, configuration, transferTarget, timing } = member.status();
     if (stable > disk.lastIndex)
       this.violate(
         'believed durable',
@@ -604,7 +604,10 @@ export class Checker {
       this.violate('core and model', `${id}: its core and its model hold different configurations`);
     if (transferTarget === undefined) record.transferSince = undefined;
     else record.transferSince ??= record.ticks;
-    if (record.transferSince !== undefined && record.ticks - record.transferSince > 2 * this.#electionTimeoutTicks + 8)
+    // A pause during a sync looks like a slow disk, for which a transfer gets the time of two syncs more. The first
+    // release reports no timing.
+    const transferTicksMax = 2 * this.#electionTimeoutTicks + 2 * (timing?.syncTicks ?? 0) + 8;
+    if (record.transferSince !== undefined && record.ticks - record.transferSince > transferTicksMax)
       this.violate(
         'transfer without end',
         `${id} has been handing leadership to ${transferTarget} for more than two election timeouts`,
