@@ -787,6 +787,8 @@ export class SimulatedController {
       if (this.#random.chance(0.5)) carry(new QuorateError('no-responders'));
       return;
     }
+    // Requests name no generation. Production ends an old directory that knows of its removal and hears its successor.
+    if (this.knowsRemoved && world.byId.get(this.id) !== this) return;
     this.inLife(process.number, () => {
       this.#answerPeer(process, from.id, verb, body).then(carry, (error: unknown) =>
         carry(error instanceof QuorateError ? error : new QuorateError('internal', String(error))),

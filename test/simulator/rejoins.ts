@@ -1,6 +1,6 @@
 /**
  * An operator removes a member, and joins a blank directory under its id. The old directory lives on as a machine of its own
- * with the same id, and receives every message and request for that id. Production ends such a process when it hears the
+ * with the same id, and receives every message for that id. Production ends such a process when it hears the
  * status of the new one; here it keeps running, so that the Raft core alone has to keep it harmless.
  */
 import type { ConfChange, Configuration, MembershipChangeType, NodeId } from '../../node/raft/index.js';
