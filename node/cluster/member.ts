@@ -12,6 +12,7 @@ import { refuseGatesBeyond } from '../model/index.js';
 import {
   type ConfChange,
   emptyConfiguration,
+  generationOf,
   type Index,
   type Leadership,
   type Message,
@@ -530,7 +531,7 @@ export class Member implements Replica {
 
   #settle(ready: Ready): void {
     this.#callers.settle(ready);
-    if (ready.snapshotOffer !== undefined) this.#fetchSnapshot(ready.snapshotOffer.leader, ready.snapshotOffer.index);
+    if (ready.snapshotOffer !== undefined) this.#fetchSnapshot(ready.snapshotOffer);
     if (ready.supersededBy !== undefined) this.#giveWay(ready.supersededBy);
     if (ready.removed !== undefined) this.#onRemoved(ready.removed);
   }
@@ -574,10 +575,12 @@ export class Member implements Replica {
 
   // --------------------------------------------------------------------------------------------- snapshots and compaction
 
-  #fetchSnapshot(leader: NodeId, index: Index): void {
+  #fetchSnapshot({ leader, generation = 0, index }: NonNullable<Ready['snapshotOffer']>): void {
     this.#options.snapshots.fetch(leader, index, (staged) => {
       this.#guard(() => {
-        if (!this.core.installSnapshot(staged.snapshot)) this.#options.snapshots.discard();
+        // Requests reach every directory with the leader's id, and a blank member cannot tell their logs apart.
+        const isLeaders = generationOf(staged.snapshot.configuration, leader) === generation;
+        if (!isLeaders || !this.core.installSnapshot(staged.snapshot)) this.#options.snapshots.discard();
       });
     });
   }

@@ -104,7 +104,8 @@ export function handleSnapshotOffer(s: MemberState, message: SnapshotOffer): voi
     accept(s, message.from, s.log.commit);
     return;
   }
-  s.outbox.snapshotOffer = { leader: message.from, index: message.index, term: message.snapshotTerm };
+  const { from: leader, generation = 0, index, snapshotTerm: term } = message;
+  s.outbox.snapshotOffer = { leader, ...(generation > 0 && { generation }), index, term };
 }
 
 /**

@@ -370,7 +370,12 @@ export interface Ready {
   readonly readResults: readonly ReadResult[];
   readonly proposalResults: readonly ProposalResult[];
   /** This member needs a snapshot: fetch one from the leader. Repeated until the snapshot has been installed. */
-  readonly snapshotOffer?: { readonly leader: NodeId; readonly index: Index; readonly term: Term };
+  readonly snapshotOffer?: {
+    readonly leader: NodeId;
+    readonly generation?: number;
+    readonly index: Index;
+    readonly term: Term;
+  };
   /** When role, leader or term changed since the last Ready. */
   readonly leadership?: Leadership;
   /** This member has been removed from the cluster; reported once. */
