@@ -57,7 +57,8 @@ export interface Remembered {
   told: Index;
   /** Pre-votes that were delivered to it in this life, by the term they are for. */
   readonly preVotes: Map<Term, Set<NodeId>>;
-  toldToCampaign: boolean;
+  /** The term of the last leader that told it to campaign. It may do so later, once it can. */
+  toldToCampaignIn: Term | undefined;
   ticks: number;
   leader: NodeId | undefined;
   leaderHeardAt: number;
@@ -168,7 +169,7 @@ export class Checker {
       verified: Math.min(this.records.get(directory)?.verified ?? 0, disk.lastIndex),
       told: disk.model.meta()?.position.index ?? 0,
       preVotes: new Map(),
-      toldToCampaign: false,
+      toldToCampaignIn: undefined,
       ticks: 0,
       leader: watched.leader,
       transferSince: undefined,
@@ -213,7 +214,6 @@ export class Checker {
     if (role === 'leader' && !wasLeader) this.#elected(record, term);
     record.role = role;
     record.term = term;
-    if (role !== 'preCandidate') record.toldToCampaign = false;
   }
 
   #followsAnother(record: Remembered, { id, term, leader }: Watched): void {
@@ -237,7 +237,7 @@ export class Checker {
           `${record.id} campaigns, and has not applied the change at ${index}, which it knows to be committed`,
         );
     }
-    if (record.toldToCampaign) return count(this.#coverage, 'election: by transfer');
+    if (record.toldToCampaignIn === term - 1) return count(this.#coverage, 'election: by transfer');
     const granted = record.preVotes.get(term) ?? new Set<NodeId>();
     if (!this.#isQuorum(record, (voter) => voter === record.directory || granted.has(voter)))
       this.violate(
@@ -555,7 +555,7 @@ export class Checker {
         record.preVotes.get(message.term)?.add(sender);
         return;
       case 'timeoutNow':
-        if (message.term >= member.term) record.toldToCampaign = true;
+        if (message.term >= member.term) record.toldToCampaignIn = message.term;
         return;
       case 'appendReply':
       case 'heartbeatReply':
