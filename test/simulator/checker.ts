@@ -622,7 +622,9 @@ export class Checker {
     if (member.role === 'leader') this.#checkDecides(record);
     if (record.ticks % 4 === 0) this.#checkBeliefs(record, member);
     if (record.ticks % 8 !== 0 || member.role !== 'leader' || record.role !== 'leader') return;
-    const since = record.ticks - 3 * this.#electionTimeoutTicks - 4;
+    // With slow syncs, a leader bears the silence of a checkpoint as well.
+    const checkpointTicks = Math.min(3 * (member.status().timing?.syncTicks ?? 0), 10 * this.#electionTimeoutTicks);
+    const since = record.ticks - 3 * this.#electionTimeoutTicks - checkpointTicks - 4;
     if (record.leaderSince >= since) return;
     if (!this.#isQuorum(record, (voter) => voter === record.directory || (record.heardAt.get(voter) ?? 0) >= since)) {
       this.violate(
