@@ -105,9 +105,11 @@ const volumesNotMounted: Episode = async (fleet) => {
 
 /** Blank machines with the founders' command have heard the cluster, which is then silent for a while. */
 const sparesWait: Episode = async (fleet) => {
+  // A router would be a sign of its own.
+  await Promise.all(fleet.routers.map((router) => router.stop()));
   fleet.startAll(fleet.spares);
   await fleet.wait(2, 3);
-  await Promise.all([fleet.killAll(), ...fleet.routers.map((router) => router.stop())]);
+  await fleet.killAll();
   await fleet.wait(8, 15);
   await fleet.killAll(fleet.spares);
 };
