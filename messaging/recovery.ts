@@ -168,7 +168,10 @@ function survivorOf(status: NodeStatus): Survivor[] {
   const { lastTerm, lastIndex, commit } = log;
   return [
     {
-      ...{ node, lastTerm, lastIndex, commit },
+      node,
+      lastTerm,
+      lastIndex,
+      commit,
       membership: membershipOf(node, raft),
       removed: isRemoved,
       applied: raft?.applied ?? position?.index ?? 0,

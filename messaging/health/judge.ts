@@ -366,7 +366,8 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
     // The leader may report the same as an alarm: list it once.
     const isSaid = reasons.some(({ code }) => code === reason.code);
     return result('bad', `NO WRITES: ${sentence}`, isSaid ? reasons : [reason, ...reasons], 0, {
-      ...{ ableVoters, takesWrites: false },
+      ableVoters,
+      takesWrites: false,
     });
   }
   const refused = refusedWrites(record.status, reasons, spare, ableVoters);
@@ -385,7 +386,8 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   // Red is for a cluster that has stopped or has two leaders in one term. While a majority works, the cluster is degraded.
   const level = reasons.some((reason) => reason.code === 'two-leaders-in-one-term') ? 'bad' : 'warn';
   return result(level, `${reserveOnly ? 'NO RESERVE' : 'DEGRADED'}: ${base}`, reasons, spare, {
-    ...{ ableVoters, takesWrites: true },
+    ableVoters,
+    takesWrites: true,
   });
 }
 

@@ -248,7 +248,11 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   const held =
     recentElection(groups, at) ??
     groups.open(event, at, {
-      ...{ key: noLeader, title: 'leader lost', weight: 3, startedAt: at - waitedMs, told },
+      key: noLeader,
+      title: 'leader lost',
+      weight: 3,
+      startedAt: at - waitedMs,
+      told,
     });
   if (!held.told.some(([subject, words]) => subject === leader && words === isElected[1])) held.told.push(isElected);
   held.told.push(['writes', 'waited', at]);
@@ -274,7 +278,10 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
   const key = alarmOf(id, alarm.code);
   if (alarm.state === 'ended') return groups.close(event, at, key);
   groups.open(event, at, {
-    ...{ key, title: `${id}: ${alarm.code}`, weight: event.severity === 'error' ? 5 : 1, startedAt: at },
+    key,
+    title: `${id}: ${alarm.code}`,
+    weight: event.severity === 'error' ? 5 : 1,
+    startedAt: at,
     told: [[event.message, '', at]],
   });
 }
@@ -283,7 +290,11 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
   const what = event.message?.replace(/^failed: /u, '') ?? 'an operation';
   const key = `operation ${event.operation?.id ?? eventKeyOf(event)}`;
   groups.open(event, at, {
-    ...{ key, title: 'operation failed', weight: 2, startedAt: at, told: [[`operation failed: ${what}`, '', at]] },
+    key,
+    title: 'operation failed',
+    weight: 2,
+    startedAt: at,
+    told: [[`operation failed: ${what}`, '', at]],
   });
   groups.close(event, at, key);
 }

@@ -71,7 +71,9 @@ export class Applier {
     this.#fullDisk = options.fullDisk;
     this.#committed = this.#told = this.appliedIndex;
     this.#switch = new RestoreSwitch({
-      ...{ storage, clock, snapshots },
+      storage,
+      clock,
+      snapshots,
       others: () => this.#othersLeaderFirst(),
       offer: ({ snapshot }) => options.offer(snapshot),
       isLogFull: () => this.#fullDisk.isLogFull,
@@ -80,7 +82,10 @@ export class Applier {
       failed,
     });
     this.#compaction = new Compaction({
-      ...{ storage, policy: options.compaction, compacted, failed },
+      storage,
+      policy: options.compaction,
+      compacted,
+      failed,
       applied: () => this.#told,
       followers: () => options.core().status().progress,
       modelFellBack: () => options.attempt(() => this.#noticeFallBack()),

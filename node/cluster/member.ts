@@ -98,8 +98,14 @@ export class Member implements Replica {
   readonly commitLatency = new LatencyWindow();
   readonly syncLatency = new LatencyWindow();
   readonly counters = {
-    ...{ proposals: 0, committed: 0, turns: 0, syncs: 0, reads: 0 },
-    ...{ elections: 0, leaderChanges: 0, snapshotsInstalled: 0 },
+    proposals: 0,
+    committed: 0,
+    turns: 0,
+    syncs: 0,
+    reads: 0,
+    elections: 0,
+    leaderChanges: 0,
+    snapshotsInstalled: 0,
   };
   readonly #options: MemberOptions;
   readonly #fullDisk: FullDisk;
@@ -150,7 +156,9 @@ export class Member implements Replica {
     });
     this.#applier = new Applier({
       ...options,
-      ...{ protocol, fullDisk: this.#fullDisk, counters: this.counters },
+      protocol,
+      fullDisk: this.#fullDisk,
+      counters: this.counters,
       core: () => this.core,
       offer: (snapshot) => this.#offer(snapshot),
       applied: (entries) => this.#onApplied(entries),
@@ -163,7 +171,9 @@ export class Member implements Replica {
     });
     this.#callers = new Callers({
       ...options,
-      ...{ applier: this.#applier, fullDisk: this.#fullDisk, counters: this.counters },
+      applier: this.#applier,
+      fullDisk: this.#fullDisk,
+      counters: this.counters,
       core: () => this.core,
       committed: (latencyMs, nowMs) => this.commitLatency.add(latencyMs, nowMs),
       guard: (work) => this.#guard(work),
@@ -204,7 +214,9 @@ export class Member implements Replica {
       stopCommitting();
     };
     this.#stalledWrites = new StalledWrites({
-      ...{ clock, tickMs: timing.tickMs, electionTimeoutTicks: timing.electionTimeoutTicks },
+      clock,
+      tickMs: timing.tickMs,
+      electionTimeoutTicks: timing.electionTimeoutTicks,
       status: () => this.status(),
       renew: () => transport.renew?.(),
       yieldTo: (id) => this.#guard(() => this.core.yieldTo(id)),

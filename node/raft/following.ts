@@ -81,7 +81,8 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
   // A member that has forgotten its votes cannot confirm that this leader still leads.
   const confirmed = isDoubtful ? undefined : readContext;
   s.send({
-    ...{ type: 'heartbeatReply', to },
+    type: 'heartbeatReply',
+    to,
     ...(confirmed && { readContext: confirmed }),
     ...(full && { full }),
     ...(isDoubtful && { isDoubtful }),

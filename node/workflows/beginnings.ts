@@ -99,16 +99,14 @@ export function beginningRecord(given: {
   const { id, parameters, by, findings, before, details = {}, startedAt, now } = given;
   const target = parameters.node;
   const operation = newOperation({
-    ...{
-      id,
-      parameters,
-      target,
-      findings,
-      ...by,
-      runner: target,
-      at: startedAt,
-      workflow: beginnings[parameters.workflow],
-    },
+    id,
+    parameters,
+    target,
+    findings,
+    ...by,
+    runner: target,
+    at: startedAt,
+    workflow: beginnings[parameters.workflow],
     before: before === null ? impactOf(0, 0) : impactOf(before.voters, before.healthyVoters),
     after: impactOf(1, 1),
   });

@@ -41,9 +41,14 @@ function generated(): readonly Entity[] {
     const kind = number % 4 === 3 ? 'identity' : 'service';
     const id = `${kind}-${String(number).padStart(8, '0')}`;
     return {
-      ...{ kind, id, name: `${kind} number ${number}`, version: 1 + (number % 5) },
-      ...{ createdAt: 1_700_000_000_000 + number, updatedAt: 1_700_000_000_000 + 2 * number },
-      ...{ tags: { site: `site-${number % 50}` }, spec: { roleAttributes: [`group-${number % 100}`] } },
+      kind,
+      id,
+      name: `${kind} number ${number}`,
+      version: 1 + (number % 5),
+      createdAt: 1_700_000_000_000 + number,
+      updatedAt: 1_700_000_000_000 + 2 * number,
+      tags: { site: `site-${number % 50}` },
+      spec: { roleAttributes: [`group-${number % 100}`] },
     };
   });
 }

@@ -91,8 +91,12 @@ async function entitiesOnDisk(counts: readonly number[]): Promise<readonly OnDis
     if (listed !== entities) throw new Error(`${listed} of ${entities} entities are there`);
     const modelBytes = sizeOf(dataDirectory, 'model.db');
     const row = {
-      ...{ entities, writesPerSecond, modelBytes, modelBytesPerEntity: Math.round(modelBytes / entities) },
-      ...{ logBytes: sizeOf(dataDirectory, 'raft.db'), readAllSeconds },
+      entities,
+      writesPerSecond,
+      modelBytes,
+      modelBytesPerEntity: Math.round(modelBytes / entities),
+      logBytes: sizeOf(dataDirectory, 'raft.db'),
+      readAllSeconds,
       residentMb: costOf(cluster.node('n1').process?.pid ?? 0).rssMb,
     };
     rows.push(row);
@@ -230,7 +234,9 @@ async function largestEntity(): Promise<Largest> {
   const { entity } = await cluster.api.request(
     'model.create',
     {
-      ...{ kind: 'policy', id: 'p'.repeat(128), name: '長'.repeat(256) },
+      kind: 'policy',
+      id: 'p'.repeat(128),
+      name: '長'.repeat(256),
       tags: Object.fromEntries(
         Array.from({ length: 64 }, (_, at) => [String(at).padStart(128, 'k'), '長'.repeat(1_024)]),
       ),

@@ -375,7 +375,10 @@ async function main(): Promise<void> {
     offline.set(phase, [...(offline.get(phase) ?? []), event.message ?? '']);
   }, 'router.>');
   const fleet = createFleet({
-    ...{ cluster: cluster.name, servers: [cluster.natsUrl], routers, scope },
+    cluster: cluster.name,
+    servers: [cluster.natsUrl],
+    routers,
+    scope,
     processes: Number(given.processes),
     execArgv: given['router-flags'].split(' '),
     onProgress: (what, { connected, live, lowestIndex }) =>

@@ -13,7 +13,13 @@ function change(index: number, previousIndex: number, type: ModelChange['type'],
     previousIndex,
     type,
     entity: {
-      ...{ kind: 'service', id: 'k', name: 'k', version, createdAt: 0, updatedAt: 0, spec: {} },
+      kind: 'service',
+      id: 'k',
+      name: 'k',
+      version,
+      createdAt: 0,
+      updatedAt: 0,
+      spec: {},
       tags: { value: String(value) },
     },
   } satisfies ModelChange;
@@ -25,7 +31,10 @@ const journal: readonly ModelChange[] = [
   change(6, 5, 'updated', 3, 4),
 ];
 const call = (operation: Pick<EntityOperation, 'input' | 'output'>, at: number): EntityOperation => ({
-  ...{ key: 'k', client: 'c1', calledAt: at, ...operation },
+  key: 'k',
+  client: 'c1',
+  calledAt: at,
+  ...operation,
   returnedAt: operation.output === undefined ? undefined : at + 1,
 });
 const operations: readonly EntityOperation[] = [

@@ -5,14 +5,31 @@ import type { Entry, Message, Ready } from '../../node/raft/index.js';
 
 const entry = (index: number, term: number): Entry => ({ type: 'empty', index, term });
 const acknowledgement = (to: string, term: number, index: number): Message => ({
-  ...{ type: 'appendReply', from: 'n1', to, term, rejected: false, index, hintIndex: 0, hintTerm: 0, commit: 0 },
+  type: 'appendReply',
+  from: 'n1',
+  to,
+  term,
+  rejected: false,
+  index,
+  hintIndex: 0,
+  hintTerm: 0,
 });
 
 function readyOf(entries: readonly Entry[], messagesAfterPersist: readonly Message[]): Ready {
   return {
-    ...{ number: 1, entries, messagesAfterPersist, mustSync: true, messages: [], committedEntries: [] },
-    ...{ hardState: undefined, snapshot: undefined, readResults: [], proposalResults: [] },
-    ...{ snapshotOffer: undefined, leadership: undefined, removed: undefined },
+    number: 1,
+    entries,
+    messagesAfterPersist,
+    mustSync: true,
+    messages: [],
+    committedEntries: [],
+    hardState: undefined,
+    snapshot: undefined,
+    readResults: [],
+    proposalResults: [],
+    snapshotOffer: undefined,
+    leadership: undefined,
+    removed: undefined,
   };
 }
 

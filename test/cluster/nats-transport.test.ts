@@ -11,7 +11,11 @@ test('a message from another cluster with the same names is dropped, and counted
   const connection = await openConnection({ servers: [nats.url], name: 'both' });
   const transportOf = (nodeId: string, clusterId: string): NatsTransport =>
     new NatsTransport({
-      ...{ control: connection, bulk: connection, cluster: 'test', nodeId, incarnation: () => 1 },
+      control: connection,
+      bulk: connection,
+      cluster: 'test',
+      nodeId,
+      incarnation: () => 1,
       clusterId: () => clusterId,
       logTimeline: () => null,
       onOtherLog: () => undefined,

@@ -14,7 +14,9 @@ function play(seed: number): { readonly asked: readonly Asked[]; readonly applie
   const random = seededRandom(seed);
   const timers: (() => void)[] = [];
   const clock = {
-    ...{ now: () => 0, monotonicMs: () => 0, every: () => () => undefined },
+    now: () => 0,
+    monotonicMs: () => 0,
+    every: () => () => undefined,
     after: (_: number, call: () => void) => {
       timers.push(call);
       return () => void timers.splice(timers.indexOf(call), 1);

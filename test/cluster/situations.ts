@@ -64,7 +64,11 @@ async function memberDirectory(): Promise<string> {
   if (history === undefined) {
     history = temporaryDirectory('history');
     const storage = openStorage({
-      ...{ directory: history, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 0 },
+      directory: history,
+      clusterName: 'c',
+      nodeId: 'n1',
+      softwareVersion: 'test',
+      now: () => 0,
     });
     await begin(storage);
     write(storage, 20);

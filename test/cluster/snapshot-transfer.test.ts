@@ -161,7 +161,9 @@ test('a snapshot comes in chunks, four under way at most, from where it stopped;
   let underWay = 0;
   let mostUnderWay = 0;
   const transport: Transport = {
-    ...{ send: () => undefined, receive: () => undefined, answer: () => undefined },
+    send: () => undefined,
+    receive: () => undefined,
+    answer: () => undefined,
     request: async (_to, _verb, body) => {
       const { offset, bytes: length } = decode(body) as { readonly offset: number; readonly bytes: number };
       const isLost = offset === 700 && !asked.includes(offset);

@@ -39,7 +39,8 @@ function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0
     timing: { syncTicks },
   };
   const watch = new StalledWrites({
-    ...{ ...defaultTiming, clock },
+    ...defaultTiming,
+    clock,
     status: () => ({ ...leader, stalledTicks: nowMs / defaultTiming.tickMs }) as unknown as RaftStatus,
     renew: () => take('renew'),
     changed: () => take('report'),

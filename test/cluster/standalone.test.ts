@@ -47,7 +47,14 @@ async function alone(): Promise<Alone> {
 
 const create = (id: string): Uint8Array =>
   encodeCommand({
-    ...{ type: 'create', requestId: `request-${id}`, at: 1, by: 'test', kind: 'service', id, name: id, tags: {} },
+    type: 'create',
+    requestId: `request-${id}`,
+    at: 1,
+    by: 'test',
+    kind: 'service',
+    id,
+    name: id,
+    tags: {},
     spec: { roleAttributes: [], encryptionRequired: true, terminatorStrategy: 'smartrouting' },
   });
 

@@ -67,12 +67,15 @@ class Cluster {
     };
     Object.assign(storage.raft, { background });
     await storage.initialise({
-      ...{ identity, timeline: { id: 'timeline', epoch: 1 }, hardState: { term: 1, vote: '', commit: 1 } },
+      identity,
+      timeline: { id: 'timeline', epoch: 1 },
+      hardState: { term: 1, vote: '', commit: 1 },
       snapshot: { index: 1, term: 1, configuration: initialConfiguration(voters) },
     });
     const ticks: (() => void)[] = [];
     const clock = {
-      ...{ now: () => 0, monotonicMs: () => nowMs },
+      now: () => 0,
+      monotonicMs: () => nowMs,
       after: (_: number, call: () => void) => {
         const immediate = setImmediate(call);
         return () => clearImmediate(immediate);
@@ -85,12 +88,22 @@ class Cluster {
     const transport = this.#transportOf(id);
     this.#servers.set(id, new SnapshotServer(storage));
     const member = new Member({
-      ...{ nodeId: id, identity: () => identity, storage, transport, clock, compaction, limits, random: () => 0.5 },
+      nodeId: id,
+      identity: () => identity,
+      storage,
+      transport,
+      clock,
+      compaction,
+      limits,
+      random: () => 0.5,
       snapshots: new SnapshotFetcher({ storage, transport, clock, onAbandoned: () => undefined }),
       scheduler: { turn: (call) => void this.#turns.push(call), afterSend: (call) => void this.#turns.unshift(call) },
       listener: {
-        ...{ applied: () => undefined, leadership: () => undefined, removed: () => undefined },
-        ...{ snapshotInstalled: () => undefined, compacted: () => undefined },
+        applied: () => undefined,
+        leadership: () => undefined,
+        removed: () => undefined,
+        snapshotInstalled: () => undefined,
+        compacted: () => undefined,
         failed: (error) => {
           throw error;
         },

@@ -17,8 +17,11 @@ function hearing(...statuses: readonly NodeStatus[]): State {
 
 const all = [statusOf('n1'), statusOf('n2'), statusOf('n3')];
 const diskFull = {
-  ...{ code: 'storage-full', severity: 'error' as const, since: startAt },
-  ...{ message: 'the disk is full', remedy: 'Free space.' },
+  code: 'storage-full',
+  severity: 'error' as const,
+  since: startAt,
+  message: 'the disk is full',
+  remedy: 'Free space.',
 };
 const codes = (state: State) => judgeHealth(state).reasons.map((reason) => reason.code);
 

@@ -206,8 +206,12 @@ export async function runFuzz(
     problems.push(...judgeMemory(name, ofProcess, held), ...judgeLog(name, written, seconds));
     const residentMaxBytes = ofProcess.reduce((most, each) => Math.max(most, each), 0);
     return {
-      ...{ name, residentBeforeBytes: ofProcess[0] ?? 0, residentMaxBytes },
-      ...{ retainedBytes: held.at(-1) ?? 0, creepBytes: creepOf(held), logBytes: written.length },
+      name,
+      residentBeforeBytes: ofProcess[0] ?? 0,
+      residentMaxBytes,
+      retainedBytes: held.at(-1) ?? 0,
+      creepBytes: creepOf(held),
+      logBytes: written.length,
     };
   });
   const rejected = [...cluster.statuses().values()].reduce(
@@ -217,8 +221,19 @@ export async function runFuzz(
   );
   await watchers.end();
   return {
-    ...{ seed, messages: sent, byKind, seconds, writes, longestWriteGapMs: longestGapMs, rejected, refusedByServer },
-    ...{ elections: elections(cluster) - termBefore, listeners, reached, processes: figures, problems },
+    seed,
+    messages: sent,
+    byKind,
+    seconds,
+    writes,
+    longestWriteGapMs: longestGapMs,
+    rejected,
+    refusedByServer,
+    elections: elections(cluster) - termBefore,
+    listeners,
+    reached,
+    processes: figures,
+    problems,
   };
 }
 
@@ -284,7 +299,9 @@ async function startWatchers(cluster: TestCluster, env: ReturnType<typeof enviro
   );
   const shown = { name: 'quorate-console', pid, ended: () => !isAlive(pid), log: () => '' };
   const named = commands.map((command) => ({
-    ...{ name: command.name, pid: command.pid, ended: () => !command.isRunning() },
+    name: command.name,
+    pid: command.pid,
+    ended: () => !command.isRunning(),
     // Only stderr counts as log: no hostile message is worth an error.
     log: () => command.stderr(),
   }));

@@ -165,7 +165,9 @@ function writer(host: Host, api: ApiClient): Writer {
   let lastAt = performance.now();
   let longestGapMs = 0;
   return {
-    ...{ host, api, acknowledged },
+    host,
+    api,
+    acknowledged,
     lastAt: () => lastAt,
     takeLongestGapMs() {
       const taken = Math.max(longestGapMs, performance.now() - lastAt);

@@ -166,7 +166,11 @@ async function runStarts(starts: number): Promise<boolean> {
       const round = begun;
       const disturbed = { killOne: round % 3 === 0, hangOne: round % 3 === 1 };
       const { clusters, tookMs, problems } = await startTogether({
-        ...{ nats, random, name: `round-${round}`, alone: values.alone, ...disturbed },
+        nats,
+        random,
+        name: `round-${round}`,
+        alone: values.alone,
+        ...disturbed,
       });
       took.push(tookMs);
       console.log(`round ${round}: ${clusters.length} cluster${clusters.length === 1 ? '' : 's'} after ${tookMs} ms`);

@@ -11,18 +11,29 @@ const at = (epoch: number, index: number): Position => ({
   index,
 });
 const entity = (id: string, version: number, value: number): Entity => ({
-  ...{ kind: 'service', id, name: id, version, createdAt: 0, updatedAt: 0, spec: {} },
+  kind: 'service',
+  id,
+  name: id,
+  version,
+  createdAt: 0,
+  updatedAt: 0,
+  spec: {},
   tags: { value: String(value) },
 });
 const change = (position: Position, previousIndex: number, type: ModelChange['type'], of: Entity): ModelChange => ({
-  ...{ position, previousIndex, type },
+  position,
+  previousIndex,
+  type,
   entity: of,
 });
 
 type Write = Extract<EntityOperation['input'], { readonly type: 'create' | 'update' }>;
 /** From `calledAt` on; answered one later with this version, or never. */
 const call = (key: string, input: Write, calledAt: number, version?: number): EntityOperation => ({
-  ...{ key, client: 'c1', input, calledAt },
+  key,
+  client: 'c1',
+  input,
+  calledAt,
   output: version === undefined ? undefined : { type: 'entity', version, value: input.value },
   returnedAt: version === undefined ? undefined : calledAt + 1,
 });
@@ -41,7 +52,12 @@ const operations = [
   call('k', update(4), 22, 2),
 ];
 const write = (epoch: number, { position, entity: of, type }: ModelChange): Acknowledged => ({
-  ...{ epoch, index: position.index, key: of.id, type, version: of.version, value: Number(of.tags['value']) },
+  epoch,
+  index: position.index,
+  key: of.id,
+  type,
+  version: of.version,
+  value: Number(of.tags['value']),
 });
 const acknowledged = [write(1, first), write(1, second), write(1, third), write(2, fourth)];
 const history = { operations, acknowledged, unexpected: [], longestGapMs: 0 };
@@ -137,14 +153,22 @@ const wrong: Readonly<Record<string, readonly [Partial<RestoredEvidence>, RegExp
   ],
   'a read of what was taken back, after the restore': [
     withOperation({
-      ...{ key: 'l', client: 'c2', input: { type: 'get' }, calledAt: 23, returnedAt: 24 },
+      key: 'l',
+      client: 'c2',
+      input: { type: 'get' },
+      calledAt: 23,
+      returnedAt: 24,
       output: { type: 'entity', version: 1, value: 3 },
     }),
     /the history of l is not linearizable/,
   ],
   'a read before the restore that does not see what was acknowledged': [
     withOperation({
-      ...{ key: 'l', client: 'c2', input: { type: 'get' }, calledAt: 8, returnedAt: 9 },
+      key: 'l',
+      client: 'c2',
+      input: { type: 'get' },
+      calledAt: 8,
+      returnedAt: 9,
       output: { type: 'absent' },
     }),
     /the history of l is not linearizable/,

@@ -159,7 +159,13 @@ class Run {
     this.#epoch += judged?.isRestored === true ? 1 : 0;
     const after = this.#counters();
     return {
-      ...{ problems, activity, phase, killed, whom, full, wholeAfterMs },
+      problems,
+      activity,
+      phase,
+      killed,
+      whom,
+      full,
+      wholeAfterMs,
       past: lost?.past ?? 'kept',
       seed: this.options.seed,
       round: this.#rounds,

@@ -9,7 +9,9 @@ let count = 0;
 function common(from: string, seconds: number) {
   count += 1;
   return {
-    ...{ v: 1, event_src_id: from, event_id: `e${count}` },
+    v: 1,
+    event_src_id: from,
+    event_id: `e${count}`,
     timestamp: new Date(began + seconds * 1_000).toISOString(),
   };
 }
@@ -26,8 +28,14 @@ const about = (...ids: string[]) => ({ peers: ids.map((id) => ({ id })) });
 
 const alarm = (seconds: number, from: string, code: string, state: 'raised' | 'ended'): AlertEvent => ({
   ...common(from, seconds),
-  ...{ namespace: 'alert', alert_source_type: 'controller', alert_source_id: from, severity: 'error' },
-  ...{ message: `${from} has ${code}`, details: [], related_entities: {}, alarm: { code, state } },
+  namespace: 'alert',
+  alert_source_type: 'controller',
+  alert_source_id: from,
+  severity: 'error',
+  message: `${from} has ${code}`,
+  details: [],
+  related_entities: {},
+  alarm: { code, state },
 });
 
 const took = ({ startedAt, endedAt }: Incident): number | null => endedAt && (endedAt - startedAt) / 1_000;
@@ -57,7 +65,10 @@ test('a leader that was killed, the election and its return are one incident', (
 
 test('a planned change of leader is no incident; a member that was stopped has that as its reason', (t) => {
   const handedOver = said(1, 'c1', 'writes.resumed', {
-    ...{ leaderId: 'c1', previousLeaderId: 'c2', waitedMs: 12, handedOver: true },
+    leaderId: 'c1',
+    previousLeaderId: 'c2',
+    waitedMs: 12,
+    handedOver: true,
   });
   t.deepEqual(incidentsOf([said(1, 'c2', 'leadership.lost'), handedOver]), []);
   const [stopped] = incidentsOf([
@@ -170,7 +181,8 @@ test('an alarm ends with the process that raised it; a failed operation is over 
     alarm(0, 'c1', 'past-lost', 'raised'),
     said(100, 'c1', 'controller.started', { ...about('c1'), downMs: 500 }),
     said(500, 'c2', 'operation.finished', {
-      ...{ operation: { id: 'op', state: 'failed' }, message: 'failed: Remove c3' },
+      operation: { id: 'op', state: 'failed' },
+      message: 'failed: Remove c3',
     }),
   ]);
   t.deepEqual(

@@ -161,8 +161,14 @@ test('progress within a step of an operation is no line of its own', (t) => {
     finishedAt: null,
   } as const;
   const operation = {
-    ...{ id: 'o1', parameters: { workflow: 'remove', node: 'n2' }, requestedBy: 'alice', runner: 'n1' },
-    ...{ state: 'running', steps: [step], verifications: [], error: null },
+    id: 'o1',
+    parameters: { workflow: 'remove', node: 'n2' },
+    requestedBy: 'alice',
+    runner: 'n1',
+    state: 'running',
+    steps: [step],
+    verifications: [],
+    error: null,
   } as unknown as Parameters<typeof operations.note>[0];
   operations.note(operation);
   operations.note({ ...operation, steps: [{ ...step, detail: '5 of 9' }] });

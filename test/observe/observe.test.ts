@@ -193,7 +193,10 @@ test('metrics are made ten times a second at most, however many ask', async (t) 
   const clock: Clock = { ...systemClock, monotonicMs: () => at, every: () => () => undefined };
   const log = createLog({ clock, write: () => undefined });
   const config = {
-    ...{ cluster: 'c', nodeId: 'n1', dataDirectory: '.', nats: { servers: ['nats://a'] } },
+    cluster: 'c',
+    nodeId: 'n1',
+    dataDirectory: '.',
+    nats: { servers: ['nats://a'] },
     http: { type: 'address', host: '127.0.0.1', port: 0 },
   } as unknown as ControllerConfig;
   const observer = await Observer.open({ config, version: '1', clock, log });

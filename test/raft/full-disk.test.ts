@@ -63,7 +63,9 @@ test('a follower that can write its log and not its model takes what begins a te
   const command = (term: number, index: number) => ({ type: 'normal', term, index, data: bytes('x') }) as const;
   const append = { type: 'append', term: 2, commit: 2 } as const;
   const [accepted] = lone.hear({
-    ...{ ...append, prevIndex: 2, prevTerm: 1 },
+    ...append,
+    prevIndex: 2,
+    prevTerm: 1,
     entries: [command(1, 3), { type: 'empty', term: 2, index: 4 }, command(2, 5)],
   });
   t.like(accepted, { type: 'appendReply', rejected: false, index: 4 }, 'a new leader can answer reads');

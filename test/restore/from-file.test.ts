@@ -126,7 +126,10 @@ test('ended at any moment of it, the same command begins again or says that it i
   t.timeout(180_000);
   const { url } = await startNatsServer();
   const source = openStorage({
-    ...{ directory: temporaryDirectory('source'), clusterName: cluster, nodeId: 'old', softwareVersion: 'test' },
+    directory: temporaryDirectory('source'),
+    clusterName: cluster,
+    nodeId: 'old',
+    softwareVersion: 'test',
     now: Date.now,
   });
   const { path: file } = await otherModel(source, 200);

@@ -33,7 +33,9 @@ async function stageOn({ storage }: TestMember, file: SnapshotFile): Promise<voi
 
 const put = (revision: number, operation: Operation): Command => ({ type: 'operation.put', revision, operation });
 const restore = (sha256: string, epoch = 2): Command => ({
-  ...{ type: 'model.restore', operation: 'restore-1', sha256 },
+  type: 'model.restore',
+  operation: 'restore-1',
+  sha256,
   timeline: { id: `restored-${epoch}`, epoch },
 });
 

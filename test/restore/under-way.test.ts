@@ -20,7 +20,9 @@ test('writers are told to wait and lose nothing, routers take the new model, who
   const leader = await cluster.leader();
   const made = await api.request('snapshot.create', { name: 'good.snapshot' }, { node: leader });
   const router = await connectRouter({
-    ...{ cluster: cluster.name, id: 'r1', servers: [cluster.natsUrl] },
+    cluster: cluster.name,
+    id: 'r1',
+    servers: [cluster.natsUrl],
     dataDirectory: temporaryDirectory('r1'),
   });
   await router.whenLive(slowMs);

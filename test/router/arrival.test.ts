@@ -9,8 +9,18 @@ import { ModelSource, Replica } from './support/source.js';
 
 function view(id: string, source: ModelSource, given: Partial<RouterView> = {}): RouterView {
   return {
-    ...{ id, online: true, version: '1', protocolVersion: 1, position: source.position, endpointsIndex: 0 },
-    ...{ inSync: true, lastContactMs: 0, connectedTo: 'n1', scope: 'whole', indexTypes: null, refused: null },
+    id,
+    online: true,
+    version: '1',
+    protocolVersion: 1,
+    position: source.position,
+    endpointsIndex: 0,
+    inSync: true,
+    lastContactMs: 0,
+    connectedTo: 'n1',
+    scope: 'whole',
+    indexTypes: null,
+    refused: null,
     counters: {},
     ...given,
   };

@@ -48,8 +48,13 @@ test('the example, as it stands in the documentation, satisfies the types of the
   const directory = temporaryDirectory('example');
   const at = (...names: string[]) => path.join(checkoutRoot, ...names);
   const compilerOptions = {
-    ...{ module: 'nodenext', target: 'es2024', strict: true, noEmit: true, skipLibCheck: true },
-    ...{ types: ['node'], typeRoots: [at('node_modules', '@types')] },
+    module: 'nodenext',
+    target: 'es2024',
+    strict: true,
+    noEmit: true,
+    skipLibCheck: true,
+    types: ['node'],
+    typeRoots: [at('node_modules', '@types')],
     // As an application finds the installed package.
     paths: { quorate: [at('dist', 'messaging', 'index.d.ts')] },
   };

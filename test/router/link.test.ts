@@ -16,10 +16,20 @@ const nothing = (): void => undefined;
 async function connectedLink(url: string): Promise<RouterLink> {
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const link = new RouterLink({
-    ...{ cluster: clusterName, router: 'r1', connection: {}, servers: () => [[url]], clock: realClock },
+    cluster: clusterName,
+    router: 'r1',
+    connection: {},
+    servers: () => [[url]],
+    clock: realClock,
     handlers: {
-      ...{ connected: resolve, disconnected: nothing, unreachable: nothing, change: nothing, endpoints: nothing },
-      ...{ direct: nothing, undecodable: nothing, failed: nothing },
+      connected: resolve,
+      disconnected: nothing,
+      unreachable: nothing,
+      change: nothing,
+      endpoints: nothing,
+      direct: nothing,
+      undecodable: nothing,
+      failed: nothing,
     },
   });
   link.start();

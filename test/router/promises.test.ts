@@ -560,7 +560,13 @@ test('a message of a router has a size limit, and a larger one is not read', asy
   const [protocol, incarnation] = [{ min: 1, max: 2 }, 1];
   const sayHello = (router: string, padding: string) =>
     cluster.send(subjects.routerRequest(router, 'hello'), {
-      ...{ router, version: '1', protocol, indexTypes: ['raft'], position: null, incarnation, padding },
+      router,
+      version: '1',
+      protocol,
+      indexTypes: ['raft'],
+      position: null,
+      incarnation,
+      padding,
     });
   sayHello('large', 'x'.repeat(serviceLimits.messageBytesMax));
   sayHello('small', 'x');

@@ -70,8 +70,14 @@ test('a page of large items holds fewer of them, so that NATS carries it; who re
   const timeline = { id: 'a', epoch: 1 };
   const position = { timeline, indexType: 'raft', index: 1 } as const;
   const large = (index: number) => ({
-    ...{ kind: 'service', id: `service-${index}`, name: `service-${index}`, version: 1, createdAt: 1, updatedAt: 1 },
-    ...{ tags: { note: '€'.repeat(20_000) }, spec: {} },
+    kind: 'service',
+    id: `service-${index}`,
+    name: `service-${index}`,
+    version: 1,
+    createdAt: 1,
+    updatedAt: 1,
+    tags: { note: '€'.repeat(20_000) },
+    spec: {},
   });
   const all = Array.from({ length: 70 }, (_, index) => large(index + 10));
   const { server, ask, end } = await serverWith({

@@ -69,7 +69,10 @@ interface Setting {
 async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDirectory('target')): Promise<Setting> {
   const clock = new ScheduleClock();
   const storage = openStorage({
-    ...{ directory: temporaryDirectory('data'), clusterName: 'c', nodeId: 'n1', softwareVersion: 'test' },
+    directory: temporaryDirectory('data'),
+    clusterName: 'c',
+    nodeId: 'n1',
+    softwareVersion: 'test',
     now: clock.now,
   });
   await begin(storage);
@@ -156,7 +159,10 @@ test('nor is what another controller has written under the same name', async (t)
   // As `n1` of the cluster `a-c` and `c-n1` of the cluster `a` would, in one folder.
   const { backups, storage, folder, files, after } = await setting();
   const other = openStorage({
-    ...{ directory: temporaryDirectory('other'), clusterName: 'other', nodeId: 'n1', softwareVersion: 'test' },
+    directory: temporaryDirectory('other'),
+    clusterName: 'other',
+    nodeId: 'n1',
+    softwareVersion: 'test',
     now: () => 0,
   });
   await begin(other);

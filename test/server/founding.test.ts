@@ -42,17 +42,18 @@ class Machine {
       learnersNext: [],
     };
     const raft = {
-      ...{
-        role: 'follower' as const,
-        term: 1,
-        leader,
-        firstIndex: 2,
-        lastIndex,
-        lastTerm: 1,
-        commit: 1,
-        applied: lastIndex,
-      },
-      ...{ configuration, progress: [], transferringTo: null, hasQuorum: leader !== null },
+      role: 'follower' as const,
+      term: 1,
+      leader,
+      firstIndex: 2,
+      lastIndex,
+      lastTerm: 1,
+      commit: 1,
+      applied: lastIndex,
+      configuration,
+      progress: [],
+      transferringTo: null,
+      hasQuorum: leader !== null,
     };
     const position = { timeline: plan.timeline, indexType: 'raft' as const, index: lastIndex };
     return { ...bare, startedAt: this.startedAt, bootstrapExpect: 3, clusterId: plan.clusterId, raft, position };
@@ -138,7 +139,10 @@ class World {
     const founding: Founding = new Founding({
       notes,
       earlier,
-      ...{ nodeId: machine.id, expected: 3, clock: this.clock(), log: { info: () => undefined } },
+      nodeId: machine.id,
+      expected: 3,
+      clock: this.clock(),
+      log: { info: () => undefined },
       transport: {
         request: (to, verb, body) =>
           new Promise((resolve, reject) => {

@@ -56,8 +56,13 @@ function queueOf(done: number[], limits: Partial<TurnQueueOptions<Work>> = {}) {
     },
     senderOf: ({ from = 'a' }) => from,
     bytesOf: ({ bytes = 1 }) => bytes,
-    ...{ perTurnMax: 3, perTurnBytesMax: 100, perTurnMsMax: 5, now: () => nowMs },
-    ...{ waitingMax: 5, waitingOfSenderMax: 5, waitingBytesMax: 1_000 },
+    perTurnMax: 3,
+    perTurnBytesMax: 100,
+    perTurnMsMax: 5,
+    now: () => nowMs,
+    waitingMax: 5,
+    waitingOfSenderMax: 5,
+    waitingBytesMax: 1_000,
     ...limits,
   });
 }

@@ -17,7 +17,10 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
   const alarms = new Alarms(clock, () => undefined);
   const meta = metaAt(5);
   const lostPast = new LostPast({
-    ...{ nodeId: 'n1', dataDirectory: '/var/my data', clock, alarms },
+    nodeId: 'n1',
+    dataDirectory: '/var/my data',
+    clock,
+    alarms,
     log: { info: () => undefined, warn: () => undefined, error: () => undefined },
     events: { cluster: () => undefined },
     storage: {

@@ -32,7 +32,11 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   const alarms = new Alarms(clock, () => undefined);
   const seen = { comparisons: 0 };
   const watch = new ModelWatch({
-    ...{ clock, alarms, nodeId: 'n1', everyMs: 600_000, members: () => members },
+    clock,
+    alarms,
+    nodeId: 'n1',
+    everyMs: 600_000,
+    members: () => members,
     log: createLog({ clock, write: () => undefined }),
     events: { cluster: () => undefined } as unknown as ModelWatchOptions['events'],
     notes: { notes: () => notes, note: (changes) => Object.assign(notes, changes) },

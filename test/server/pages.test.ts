@@ -10,9 +10,14 @@ const timeline = { id: 'a', epoch: 1 };
 function storeWith(count: number, tagCharacters = 0) {
   const store = new MemoryModelStore();
   const entity = (number: number): Entity => ({
-    ...{ kind: 'service', id: `s${String(number).padStart(6, '0')}`, name: `number ${number}`, version: 1 },
+    kind: 'service',
+    id: `s${String(number).padStart(6, '0')}`,
+    name: `number ${number}`,
+    version: 1,
     tags: tagCharacters === 0 ? {} : { long: 'x'.repeat(tagCharacters) },
-    ...{ spec: { roleAttributes: [] }, createdAt: 0, updatedAt: 0 },
+    spec: { roleAttributes: [] },
+    createdAt: 0,
+    updatedAt: 0,
   });
   store.transaction(() => {
     for (let number = 0; number < count; number += 1) store.insert(entity(number), []);

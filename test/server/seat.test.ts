@@ -27,7 +27,10 @@ test('the seat of the leader belongs to one controller', async (t) => {
   const seatOf = async (nodeId: string) => {
     const connection = await connect(nodeId);
     const seat = new Seat({
-      ...{ connection, subjects: subjectsOf('c'), nodeId, clock: hurriedClock() },
+      connection,
+      subjects: subjectsOf('c'),
+      nodeId,
+      clock: hurriedClock(),
       status: () => ({ ...nodeStatus(nodeId, 'starting', null), clusterId: null }),
     });
     seat.take();

@@ -56,7 +56,10 @@ async function load(dist: string): Promise<Build> {
 export function carried(message: Message, sender: Build, receiver: Build, life: number): Message {
   if (sender === receiver && sender === thisBuild) return message;
   const bytes = sender.encodeRaftMessage({
-    ...{ protocol: { min: 1, max: 1 }, clusterId: 'simulated', incarnation: life, logTimeline: null },
+    protocol: { min: 1, max: 1 },
+    clusterId: 'simulated',
+    incarnation: life,
+    logTimeline: null,
     message: message as RaftWireMessage,
   });
   const decoded = receiver.decodeRaftMessage(bytes, message.from, message.to, { min: 1, max: 1 });

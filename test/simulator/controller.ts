@@ -284,14 +284,12 @@ export class SimulatedController {
       every: (intervalMs, call) => this.#tick(number, intervalMs, call),
     };
     const lostPast = new LostPast({
-      ...{
-        nodeId: this.id,
-        dataDirectory: '',
-        storage,
-        clock,
-        log: silentLog,
-        alarms: new Alarms(clock, () => undefined),
-      },
+      nodeId: this.id,
+      dataDirectory: '',
+      storage,
+      clock,
+      log: silentLog,
+      alarms: new Alarms(clock, () => undefined),
       events: { cluster: (eventType: string) => world.cover(`event: ${eventType}`) },
     });
     const office = world.hasStatuses ? new Office(world, this, { storage, transport, clock }) : undefined;
@@ -807,8 +805,17 @@ export class SimulatedController {
   #probe() {
     const { name, version, protocol, addresses } = memberDescription(this.id);
     return {
-      ...{ node: this.id, name, version, protocol, addresses, ...this.#membership(), cluster: clusterName },
-      ...{ diskFreeBytes: 1e12, syncLatencyMs: 1, maxPayloadBytes: 1 << 20, deniedSubjects: [] },
+      node: this.id,
+      name,
+      version,
+      protocol,
+      addresses,
+      ...this.#membership(),
+      cluster: clusterName,
+      diskFreeBytes: 1e12,
+      syncLatencyMs: 1,
+      maxPayloadBytes: 1 << 20,
+      deniedSubjects: [],
     };
   }
 

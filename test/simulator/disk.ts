@@ -878,7 +878,12 @@ export class SimulatedStorage implements Storage {
         this.#replaceModel(copy);
         this.#kept.length = 0;
         this.#surroundings.recovered(meta, copy, {
-          ...{ meta: before, term: hardState.term, lastIndex, termAt, stoppedAt, restoredAt },
+          meta: before,
+          term: hardState.term,
+          lastIndex,
+          termAt,
+          stoppedAt,
+          restoredAt,
         });
       }),
     );

@@ -58,13 +58,20 @@ export class Office {
     const nodeId = controller.id;
     // The simulation feeds the board, which never subscribes.
     this.board = new StatusBoard({
-      ...{ clock, nodeId, subjects: subjectsOf(clusterName), onMismatch: () => undefined, onTwin: () => undefined },
+      clock,
+      nodeId,
+      subjects: subjectsOf(clusterName),
+      onMismatch: () => undefined,
+      onTwin: () => undefined,
       connection: undefined as never,
     });
     this.#holdings = new Holdings({ storage, clock, board: this.board });
     const events = { cluster: (eventType: string) => world.cover(`event: ${eventType}`) };
     this.#watch = new TimelineWatch({
-      ...{ clock, nodeId, events, alarms: this.alarms },
+      clock,
+      nodeId,
+      events,
+      alarms: this.alarms,
       clusterId: () => storage.raft.identity()?.clusterId ?? null,
       logTimeline: () => controller.logTimeline,
       timeline: () => storage.model.meta()?.position.timeline ?? null,
@@ -84,7 +91,13 @@ export class Office {
         }),
     });
     this.#recovery = new Recovery({
-      ...{ nodeId, clock, storage, transport, events, cluster: clusterName, log: silentLog },
+      nodeId,
+      clock,
+      storage,
+      transport,
+      events,
+      cluster: clusterName,
+      log: silentLog,
       collect: () => controller.collect(listenMs),
       status: () => this.status(),
       pause: () => {
@@ -148,15 +161,34 @@ export class Office {
     return buildStatus(
       {
         config: {
-          ...{ cluster: clusterName, nodeId: id, name: id, dataDirectory: '', nats: { servers: [] }, advertise: [] },
-          ...{ bootstrap: false, restoreFrom: null, logLevel: 'error' },
+          cluster: clusterName,
+          nodeId: id,
+          name: id,
+          dataDirectory: '',
+          nats: { servers: [] },
+          advertise: [],
+          bootstrap: false,
+          restoreFrom: null,
+          logLevel: 'error',
         },
-        ...{ version: 'simulated', clock, storage, startedAt: this.#startedAt, state, publishedIndex: 0 },
+        version: 'simulated',
+        clock,
+        storage,
+        startedAt: this.#startedAt,
+        state,
+        publishedIndex: 0,
         replica: state === 'member' ? member : undefined,
         log: state === 'member' ? member?.status() : undefined,
         holdings: this.#holdings,
-        ...{ routers: { online: 0, known: 0 }, counters: {}, alarms: this.alarms.list(), ignoredSettings: [] },
-        ...{ operation: null, logTimeline, backup: null, tickMs: 10, httpAddress: null },
+        routers: { online: 0, known: 0 },
+        counters: {},
+        alarms: this.alarms.list(),
+        ignoredSettings: [],
+        operation: null,
+        logTimeline,
+        backup: null,
+        tickMs: 10,
+        httpAddress: null,
       },
       this.#sequence,
     );

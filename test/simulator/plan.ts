@@ -646,7 +646,9 @@ const weights: Readonly<Record<Profile, Readonly<Partial<Record<Kind, number>>>>
 /** With nothing else that goes wrong: so it can be asked of the cluster that it mends this by itself. */
 function drawHungLanes(random: Random): Action[] {
   const hang = (at: number): Action => ({
-    ...{ type: 'hung lane', at, forMs: hungLaneMs },
+    type: 'hung lane',
+    at,
+    forMs: hungLaneMs,
     direction: random.pick(['out', 'in'] as const),
     writes: random.between(1, 4),
   });

@@ -195,8 +195,12 @@ export class Restores {
 /** As far as the state machine looks at it. */
 function operationOf(id: string, file: SnapshotFile, pauses: boolean): Operation {
   const step = (name: string, state: 'pending' | 'running' | 'done') => ({
-    ...{ step: name, title: name, state, detail: '' },
-    ...{ startedAt: null, finishedAt: null },
+    step: name,
+    title: name,
+    state,
+    detail: '',
+    startedAt: null,
+    finishedAt: null,
   });
   const impact = { voters: 0, healthyVoters: 0, quorum: 0, failuresSurvived: 0 };
   return {

@@ -188,8 +188,12 @@ function checkLinearizability(world: World, history: readonly EntityOperation[],
 /** A log that begins by recovery begins with what the survivor held. */
 function statesAt({ states, at, by }: Recovery): EntityOperation[] {
   return [...states].map(([key, state]) => ({
-    ...{ key, client: by, input: { type: 'restore', state }, output: { type: 'restored' } },
-    ...{ calledAt: at, returnedAt: at },
+    key,
+    client: by,
+    input: { type: 'restore', state },
+    output: { type: 'restored' },
+    calledAt: at,
+    returnedAt: at,
   }));
 }
 

@@ -123,7 +123,8 @@ export class World {
     const { coverage } = this;
     const { electionTimeoutTicks } = this.plan.timing;
     const surroundings = {
-      ...{ coverage, electionTimeoutTicks },
+      coverage,
+      electionTimeoutTicks,
       violate: (check: string, text: string) => this.violate(check, text),
       elected: () => this.onElected?.(),
       restored: (timelineId: string) => this.onRestored?.(timelineId),

@@ -15,7 +15,9 @@ export function metaAfter(storage: Storage): ModelMeta {
   const meta = storage.model.meta();
   if (meta === undefined) throw new Error('the model is blank');
   return beginTimeline(meta, {
-    ...{ clusterId: meta.clusterId, configuration: meta.configuration, logTimeline: meta.logTimeline },
+    clusterId: meta.clusterId,
+    configuration: meta.configuration,
+    logTimeline: meta.logTimeline,
     timeline: restoredTimeline,
     indexType: 'raft',
     index: meta.position.index + 1,

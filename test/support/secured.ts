@@ -84,7 +84,11 @@ export async function startSecuredServer({ cluster, identities, beside }: Secure
     inbox: subjectsOf(of).inbox(role, name),
   });
   return {
-    ...{ url, port, process: running, store, credentials },
+    url,
+    port,
+    process: running,
+    store,
+    credentials,
     connect: (who) => openConnection({ ...credentials(who), name: `${who.role} ${who.name}` }),
   };
 }

@@ -42,12 +42,17 @@ async function arrivalOf(workflow: 'migrate' | 'rollback', seen: (elapsedMs: num
   };
   const impact = { voters: 1, healthyVoters: 1, quorum: 1, failuresSurvived: 0 };
   const begun = {
-    ...{ workflow: arrival, target: 'a', runner: 'a', at: beganAt, findings: [] },
+    workflow: arrival,
+    target: 'a',
+    runner: 'a',
+    at: beganAt,
+    findings: [],
     before: impact,
     after: impact,
   };
   const asked = {
-    ...{ requestedBy: 'olga', origin: null },
+    requestedBy: 'olga',
+    origin: null,
     parameters: { ...parameters, workflow } as WorkflowParameters,
   };
   world.begin(newOperation({ id: 'operation-1', ...asked, ...begun }));

@@ -34,7 +34,8 @@ async function changed(
   world.mode = { mode: { ...room, standalone: workflow === 'migrate' }, routers: [] };
   prepare(world);
   const asked = {
-    ...{ requestedBy: 'olga', origin: null },
+    requestedBy: 'olga',
+    origin: null,
     parameters: { workflow, node: 'a', leaveBehind: [] } as WorkflowParameters,
   };
   const begun = { workflow: part, target: 'a', runner: 'a', at: world.clock.now(), findings: [] };

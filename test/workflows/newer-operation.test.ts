@@ -27,15 +27,16 @@ function step(name: string, taken: string[]): Step {
 
 function polishOf(taken: string[]): Workflow {
   return {
-    ...{ name: 'polish' as WorkflowName, summary: 'A workflow of the version after this one.', checks: [] },
-    ...{ steps: [step('rub', taken), step('wipe', taken)], verifications: [] },
-    ...{
-      example: parameters,
-      title: () => 'polish',
-      outcome: () => 'it shines',
-      controller: () => 'c',
-      impact: () => impact,
-    },
+    name: 'polish' as WorkflowName,
+    summary: 'A workflow of the version after this one.',
+    checks: [],
+    steps: [step('rub', taken), step('wipe', taken)],
+    verifications: [],
+    example: parameters,
+    title: () => 'polish',
+    outcome: () => 'it shines',
+    controller: () => 'c',
+    impact: () => impact,
   };
 }
 

@@ -112,8 +112,12 @@ export class ApiServer {
       handle: (due) => this.#answer(due),
       senderOf: ({ message }) => senderOf(message),
       // `requestsMax` already bounds the requests that were begun.
-      ...{ bytesOf: () => 0, perTurnMax: unlimited, perTurnBytesMax: unlimited, waitingBytesMax: unlimited },
-      ...{ ...waiting, waitingOfSenderMax: requestsMax },
+      bytesOf: () => 0,
+      perTurnMax: unlimited,
+      perTurnBytesMax: unlimited,
+      waitingBytesMax: unlimited,
+      ...waiting,
+      waitingOfSenderMax: requestsMax,
     });
   }
 

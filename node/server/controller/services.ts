@@ -253,7 +253,8 @@ export class Services {
     events.restart(index);
     if (this.#leading)
       events.cluster('model.restored', {
-        ...{ index, position },
+        index,
+        position,
         message: `${config.nodeId} switched to a restored model: timeline ${position?.timeline.id}, epoch ${position?.timeline.epoch}`,
       });
     this.refresh();

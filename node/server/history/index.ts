@@ -72,7 +72,8 @@ export class History {
     this.#options = options;
     this.#limits = options.limits ?? historyLimitsDefault;
     this.#exchange = new HistoryExchange({
-      ...{ clock: options.clock, peers: options.peers },
+      clock: options.clock,
+      peers: options.peers,
       store: () => this.#store,
       keep: (text) => this.keep(text),
       write: () => this.#write(),

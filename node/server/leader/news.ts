@@ -72,7 +72,10 @@ export class LeadershipNews {
     const waitedMs = Math.round(now - since);
     const handedOver = now - (before?.handedOverAtMs ?? -Infinity) < handoverMaxMs;
     events.cluster('writes.resumed', {
-      ...{ term: this.#ledTerm, leaderId: nodeId, waitedMs, handedOver },
+      term: this.#ledTerm,
+      leaderId: nodeId,
+      waitedMs,
+      handedOver,
       previousLeaderId: before === undefined || since !== before.atMs ? nodeId : before.id,
       message: `${nodeId} takes writes; they waited up to ${(waitedMs / 1_000).toFixed(waitedMs < 1_000 ? 2 : 1)} s`,
     });

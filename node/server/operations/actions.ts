@@ -56,12 +56,12 @@ export function createActions(sources: WorkflowSources): Actions {
     const what = described.title ?? operation.parameters.workflow;
     if (revision === 0)
       sources.events.cluster('operation.started', {
-        ...{ operation: { id: operation.id, state: operation.state } },
+        operation: { id: operation.id, state: operation.state },
         message: `${operation.requestedBy} started: ${what}`,
       });
     if (!isUnderWay(operation))
       sources.events.cluster('operation.finished', {
-        ...{ operation: { id: operation.id, state: operation.state } },
+        operation: { id: operation.id, state: operation.state },
         message: `${operation.state}: ${what}${operation.error === null ? '' : `: ${operation.error.message}`}`,
       });
     sources.onChange();

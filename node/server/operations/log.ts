@@ -18,8 +18,14 @@ export class OperationLog {
     if (said === this.#said) return;
     this.#said = said;
     this.#log.info('operation', {
-      ...{ operationId: id, workflow: parameters.workflow, requestedBy, state },
-      ...{ step: step?.step, stepState: step?.state, detail: step?.detail, error: error?.message },
+      operationId: id,
+      workflow: parameters.workflow,
+      requestedBy,
+      state,
+      step: step?.step,
+      stepState: step?.state,
+      detail: step?.detail,
+      error: error?.message,
     });
   }
 }

@@ -183,7 +183,11 @@ export class RestoreFiles {
     const meta = { sha256, sizeBytes };
     const staging = this.#options.storage.beginRestore(meta);
     const held: Held = {
-      ...{ meta, staging, state: 'receiving', manifest: undefined, problem: undefined },
+      meta,
+      staging,
+      state: 'receiving',
+      manifest: undefined,
+      problem: undefined,
       comesByItself: false,
     };
     this.#held = held;

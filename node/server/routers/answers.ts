@@ -40,7 +40,10 @@ export class RouterAnswers {
     const { model, nodeId, now, sharedModelLimits } = options;
     this.#throttle = new Throttle({ perSecondMax: limits.syncBytesPerSecondMax, now });
     this.#model = new SharedModel({
-      ...{ reader: model, controller: nodeId, now, limits: sharedModelLimits },
+      reader: model,
+      controller: nodeId,
+      now,
+      limits: sharedModelLimits,
       yieldTurn: () => nextTurn(),
     });
     this.#changes = new SharedChanges({ reader: model, controller: nodeId });

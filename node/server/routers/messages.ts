@@ -42,9 +42,12 @@ export class RouterMessages {
       // One queue for all routers, in order of arrival: each may send little, and repeats a message that was dropped.
       senderOf: () => 'routers',
       bytesOf: ({ bytes }) => bytes,
-      ...{ perTurnMax: Number.POSITIVE_INFINITY, perTurnBytesMax: Number.POSITIVE_INFINITY },
-      ...{ perTurnMsMax: limits.perTurnMsMax, waitingMax: limits.messagesWaitingMax },
-      ...{ waitingOfSenderMax: limits.messagesWaitingMax, waitingBytesMax: limits.messageBytesWaitingMax },
+      perTurnMax: Number.POSITIVE_INFINITY,
+      perTurnBytesMax: Number.POSITIVE_INFINITY,
+      perTurnMsMax: limits.perTurnMsMax,
+      waitingMax: limits.messagesWaitingMax,
+      waitingOfSenderMax: limits.messagesWaitingMax,
+      waitingBytesMax: limits.messageBytesWaitingMax,
       now,
     });
   }

@@ -77,7 +77,8 @@ class NatsRouterService implements RouterService {
     const shared = { ...options, now: this.#now, counters: this.#counters };
     this.#messages = new RouterMessages(shared);
     this.#answers = new RouterAnswers({
-      ...{ ...shared, messages: this.#messages },
+      ...shared,
+      messages: this.#messages,
       helloIn: (message) => this.#helloIn(message),
       facts: (hello) => this.#facts(hello),
     });

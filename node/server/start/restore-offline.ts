@@ -82,7 +82,10 @@ export async function restoreOffline(request: OfflineRestore): Promise<RestoredD
 
 function refuseUnlessBlank(facts: DirectoryFacts, { directory, cluster, nodeId, file }: OfflineRestore): void {
   const outcome = decideStart(facts, {
-    ...{ clusterName: cluster, nodeId, bootstrap: false, recover: false },
+    clusterName: cluster,
+    nodeId,
+    bootstrap: false,
+    recover: false,
     restoreFrom: file.path,
   });
   if (outcome.outcome === 'restore') return;

@@ -28,7 +28,9 @@ export class SenderWatch {
     this.rejected += 1;
     const [inContent, onSubject] = [shown(claimed), shown(bound)];
     log.warn(code, 'a message names another sender than its subject; it was dropped', {
-      ...{ what, claimed: inContent, bound: onSubject },
+      what,
+      claimed: inContent,
+      bound: onSubject,
     });
     alarms.raise(code, {
       code,

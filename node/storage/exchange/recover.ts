@@ -48,7 +48,10 @@ export async function writeRecoveredModel(
           const after = metaAfterRestore(before, entry, command);
           try {
             makeRestoredModel({
-              ...{ source: staged.path, sha256: staged.sha256, target, meta: after },
+              source: staged.path,
+              sha256: staged.sha256,
+              target,
+              meta: after,
               records: model.recordRows(),
             });
           } catch (error) {

@@ -158,7 +158,10 @@ export class OperationEngine {
         const { parameters, findings, before, after } = operation;
         if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
         return {
-          ...{ parameters, findings, before, after },
+          parameters,
+          findings,
+          before,
+          after,
           how: 'none',
           steps: leftOf(operation),
           mayRun: true,

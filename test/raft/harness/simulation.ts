@@ -235,7 +235,11 @@ export class Simulation {
     const answers: Message[] = [];
     const unseen = { taken: () => undefined, applied: () => undefined, installed: () => undefined };
     const earlier = new Member({
-      ...{ id: member.id, disk: member.disk.copy(), machine: member.durableMachine, limits, hasLives: true },
+      id: member.id,
+      disk: member.disk.copy(),
+      machine: member.durableMachine,
+      limits,
+      hasLives: true,
       random: this.#random.next,
       surroundings: { ...unseen, send: (message) => answers.push(message) },
     });
