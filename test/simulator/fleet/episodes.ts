@@ -117,6 +117,7 @@ const sparesWait: Episode = async (fleet) => {
 /** An operator begins another cluster on one machine, which even reaches a higher epoch. Then the first one returns. */
 const impostor: Episode = async (fleet) => {
   const [machine] = fleet.shuffled();
+  await fleet.until(() => (machine.facts?.status.backup?.last ? undefined : 'no backup was written'));
   await fleet.killAll();
   const backups = readdirSync(machine.backupDirectory).filter((name) => !name.startsWith('.'));
   machine.unmount();
