@@ -9,7 +9,7 @@ const checks = [
     name: 'format and lint',
     args: [script('@biomejs/biome/bin/biome'), 'check', '--error-on-warnings', '--no-errors-on-unmatched'],
   },
-  { name: 'import directions', args: ['dist/test/architecture/main.js'] },
+  { name: 'import directions', args: ['dist/test/project/architecture/main.js'] },
 ];
 
 const failed = checks.filter(

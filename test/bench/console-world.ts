@@ -7,7 +7,7 @@ import type { QuorateEvent, RouterView } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { eventSubjectType } from '../../messaging/schemas/events.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { changeEvent, entityOf, progressOf, routerEvent, routerOf, services, statusOf } from '../console/fixtures.js';
+import { changeEvent, entityOf, progressOf, routerEvent, routerOf, services, statusOf } from '../ui/console/fixtures.js';
 
 const [url = '', cluster = '', routerCount = '0', eventsPerSecond = '0'] = process.argv.slice(2);
 const connection = await openConnection({ servers: [url], name: 'world' });

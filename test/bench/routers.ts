@@ -9,7 +9,7 @@
  */
 import { loadavg } from 'node:os';
 import type { EntityDraft, OperationView } from '../../messaging/index.js';
-import { fileAt, stage } from '../restore/support.js';
+import { fileAt, stage } from '../system/restore/support.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';
 import { createFleet, type Fleet, fleetRouterId, machineMs } from '../support/fleet.js';

@@ -5,7 +5,7 @@ import { takeStatus } from '../../console/state/data/store.js';
 import { type Health, judgeHealth } from '../../messaging/health/judge.js';
 import { silentAfterMs } from '../../messaging/health/limits.js';
 import type { NodeStatus } from '../../messaging/index.js';
-import { freshState } from '../console/fixtures.js';
+import { freshState } from '../ui/console/fixtures.js';
 
 /** Everything but durations, which only the console can know. */
 function verdictOf({ level, sentence, reasons, takesWrites, failuresSurvived, ableVoters }: Health) {

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { commands, root } from '../../console/cli/commands/index.js';
 import { parseLine } from '../../console/cli/commands/parse.js';
-import { jsonOutputs } from '../docs/json-output.js';
+import { jsonOutputs } from '../project/docs/json-output.js';
 
 /** @throws if the output has another form */
 export function checkJsonShape(args: readonly string[], stdout: string): void {

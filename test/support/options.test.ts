@@ -19,14 +19,14 @@ function run(path: string, ...given: readonly string[]): Promise<Ended> {
 }
 
 test.serial('help names the command, and has examples', async (t) => {
-  const help = await run('dist/test/simulator/main.js', '--help');
+  const help = await run('dist/test/faults/simulator/main.js', '--help');
   t.is(help.code, 0, help.errors);
   t.regex(help.output, /^npm run simulate -- \[OPTION ...\]\n/);
   t.regex(help.output, /Examples:\n +npm run simulate/);
 });
 
 test.serial('an option that is not known is named in one line', async (t) => {
-  const wrong = await run('dist/test/simulator/main.js', '--no-such-option');
+  const wrong = await run('dist/test/faults/simulator/main.js', '--no-such-option');
   t.is(wrong.code, 2, wrong.errors);
   t.is(wrong.output, '');
   t.is(wrong.errors.trimEnd().split('\n').length, 1, wrong.errors);
@@ -34,7 +34,7 @@ test.serial('an option that is not known is named in one line', async (t) => {
 });
 
 test.serial('a value that is no number is named', async (t) => {
-  const { code, errors } = await run('dist/test/simulator/main.js', '--seeds', 'many');
+  const { code, errors } = await run('dist/test/faults/simulator/main.js', '--seeds', 'many');
   t.is(code, 2);
   t.regex(errors, /^--seeds takes a whole number, not many; /);
 });

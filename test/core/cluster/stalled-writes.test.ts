@@ -1,0 +1,69 @@
+/** The steps that a leader takes while its entries get no answer, on a clock that the test moves. */
+import test from 'ava';
+import type { Clock } from '../../../node/cluster/clock.js';
+import { StalledWrites } from '../../../node/cluster/stalled-writes.js';
+import { defaultTiming } from '../../../node/cluster/timing.js';
+import { initialConfiguration, type RaftStatus } from '../../../node/raft/index.js';
+
+interface Stall {
+  readonly quorumHasRoom?: boolean;
+  /** Followers that answer heartbeats. */
+  readonly heard?: readonly string[];
+  readonly syncTicks?: number;
+}
+
+/** Lets writes of the leader n1 stall for three seconds, and returns when it first took each step. */
+function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0 }: Stall): Record<string, number> {
+  const steps: Record<string, number> = {};
+  let nowMs = 0;
+  let look = (): void => undefined;
+  const take = (step: string): void => {
+    steps[step] ??= nowMs;
+  };
+  const clock: Clock = {
+    now: () => nowMs,
+    monotonicMs: () => nowMs,
+    after: () => () => undefined,
+    every: (_intervalMs, call) => {
+      look = call;
+      return () => undefined;
+    },
+  };
+  const voters = ['n1', 'n2', 'n3'];
+  const progress = voters.map((id) => ({ id, full: false, match: 1, silentTicks: heard.includes(id) ? 0 : 1_000 }));
+  const leader = {
+    id: 'n1',
+    configuration: initialConfiguration(voters),
+    progress,
+    quorumHasRoom,
+    timing: { syncTicks },
+  };
+  const watch = new StalledWrites({
+    ...defaultTiming,
+    clock,
+    status: () => ({ ...leader, stalledTicks: nowMs / defaultTiming.tickMs }) as unknown as RaftStatus,
+    renew: () => take('renew'),
+    changed: () => take('report'),
+    yieldTo: (id) => take(`yield to ${id}`),
+    refuseWaiting: () => take('refuse'),
+  });
+  for (; nowMs <= 3_000; nowMs += 100) look();
+  watch.stop();
+  return steps;
+}
+
+test('a stalled leader renews its connection, reports the stall, and lets the others lead in turn', (t) => {
+  t.deepEqual(stepsDuring({}), { renew: 700, report: 1_000, 'yield to n2': 1_500, 'yield to n3': 2_500 });
+});
+
+test('on slow disks, each step waits for two more syncs', (t) => {
+  t.deepEqual(stepsDuring({ syncTicks: 50 }), { renew: 1_700, report: 2_000, 'yield to n2': 2_500 });
+});
+
+test('a stalled leader stays if the others are no quorum without it', (t) => {
+  t.deepEqual(stepsDuring({ heard: ['n2'] }), { renew: 700, report: 1_000 });
+});
+
+test('while the disks of a majority are full, the leader refuses the writes that wait', (t) => {
+  t.deepEqual(stepsDuring({ quorumHasRoom: false }), { refuse: 300, report: 1_000 });
+});

@@ -1,0 +1,296 @@
+/** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
+import test from 'ava';
+import { Compaction, heldBytesMin } from '../../../node/cluster/disk/compaction.js';
+import { Member } from '../../../node/cluster/member.js';
+import { SnapshotFetcher, SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
+import type { PeerVerb, Transport } from '../../../node/cluster/transport/index.js';
+import { encodeCommand } from '../../../node/model/index.js';
+import { initialConfiguration, type Message, type NodeId } from '../../../node/raft/index.js';
+import type { BackgroundSync, Storage } from '../../../node/storage/index.js';
+import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
+import { create } from './members.js';
+
+const compaction = { everyEntries: 10, keepEntries: 5 };
+/** Entries that are sent again come from the disk. */
+const limits = { tailBytesMax: 1 };
+
+class Cluster {
+  /** The members' actions, in order. */
+  readonly done: string[] = [];
+  readonly members = new Map<
+    NodeId,
+    { readonly member: Member; readonly storage: Storage; readonly tick: () => void }
+  >();
+  readonly away = new Set<NodeId>();
+  /** Members whose syncs take 50 ms, and so move to the background. */
+  readonly slow = new Set<NodeId>();
+  /** Background syncs that have not returned; calling one ends it. */
+  readonly syncs: (() => void)[] = [];
+  /** Chunks of snapshots are answered when this resolves. */
+  link: Promise<void> = Promise.resolve();
+  readonly #receivers = new Map<NodeId, (message: Message) => void>();
+  readonly #servers = new Map<NodeId, SnapshotServer>();
+  readonly #turns: (() => void)[] = [];
+  #network: Message[] = [];
+
+  static async start(ids: readonly NodeId[]): Promise<Cluster> {
+    const cluster = new Cluster();
+    for (const id of ids) await cluster.#add(id, ids);
+    // Members vote only after the others have said what they remember of them.
+    await cluster.settle();
+    cluster.get('a').member.campaign();
+    await cluster.settle();
+    return cluster;
+  }
+
+  get(id: NodeId) {
+    const found = this.members.get(id);
+    if (found === undefined) throw new Error(`no member ${id}`);
+    return found;
+  }
+
+  async #add(id: NodeId, voters: readonly NodeId[]): Promise<void> {
+    const identity = { clusterName: 'c', clusterId: 'id', nodeId: id };
+    let nowMs = 0;
+    const { storage } = openQuietDisk(id, {
+      persisted: () => {
+        this.done.push(`${id} writes`);
+        if (this.slow.has(id)) nowMs += 50;
+      },
+    });
+    const background: BackgroundSync = {
+      persist: (batch) => {
+        storage.raft.persist(batch);
+        return batch.entries?.length === 0 ? undefined : new Promise((resolve) => this.syncs.push(resolve));
+      },
+      probe: () => Promise.resolve(),
+    };
+    Object.assign(storage.raft, { background });
+    await storage.initialise({
+      identity,
+      timeline: { id: 'timeline', epoch: 1 },
+      hardState: { term: 1, vote: '', commit: 1 },
+      snapshot: { index: 1, term: 1, configuration: initialConfiguration(voters) },
+    });
+    const ticks: (() => void)[] = [];
+    const clock = {
+      now: () => 0,
+      monotonicMs: () => nowMs,
+      after: (_: number, call: () => void) => {
+        const immediate = setImmediate(call);
+        return () => clearImmediate(immediate);
+      },
+      every: (_: number, call: () => void) => {
+        ticks.push(call);
+        return () => void ticks.splice(ticks.indexOf(call), 1);
+      },
+    };
+    const transport = this.#transportOf(id);
+    this.#servers.set(id, new SnapshotServer(storage));
+    const member = new Member({
+      nodeId: id,
+      identity: () => identity,
+      storage,
+      transport,
+      clock,
+      compaction,
+      limits,
+      random: () => 0.5,
+      snapshots: new SnapshotFetcher({ storage, transport, clock, onAbandoned: () => undefined }),
+      scheduler: { turn: (call) => void this.#turns.push(call), afterSend: (call) => void this.#turns.unshift(call) },
+      listener: {
+        applied: () => undefined,
+        leadership: () => undefined,
+        removed: () => undefined,
+        snapshotInstalled: () => undefined,
+        compacted: () => undefined,
+        failed: (error) => {
+          throw error;
+        },
+      },
+    });
+    member.start();
+    this.members.set(id, { member, storage, tick: () => void ticks.map((call) => call()) });
+  }
+
+  #transportOf(id: NodeId): Transport {
+    return {
+      send: (message) => {
+        const size = message.type === 'append' ? ` of ${message.entries.length}` : '';
+        this.done.push(`${id} sends ${message.type}${size} to ${message.to}`);
+        if (!this.away.has(id)) this.#network.push(message);
+      },
+      receive: (handler) => void this.#receivers.set(id, handler),
+      answer: () => undefined,
+      request: async (to: NodeId, verb: PeerVerb, body) => {
+        const server = this.#servers.get(to);
+        if (server === undefined || this.away.has(id) || this.away.has(to)) throw new Error('nobody answers');
+        if (verb === 'snapshot.chunk') await this.link;
+        return verb === 'snapshot.describe' ? server.describe(body) : server.chunk(id, body);
+      },
+    };
+  }
+
+  /** Turns, until nobody has anything to do; nothing is delivered. */
+  runTurns(): void {
+    for (let call = this.#turns.shift(); call !== undefined; call = this.#turns.shift()) call();
+  }
+
+  /** Everything arrives, until there is silence. */
+  async settle(): Promise<void> {
+    for (let quiet = 0; quiet < 3; quiet += 1) {
+      this.runTurns();
+      const messages = this.#network;
+      this.#network = [];
+      if (messages.length > 0) quiet = 0;
+      for (const message of messages) if (!this.away.has(message.to)) this.#receivers.get(message.to)?.(message);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+
+  async tick(times: number): Promise<void> {
+    for (let time = 0; time < times; time += 1) {
+      for (const { tick } of this.members.values()) tick();
+      await this.settle();
+    }
+  }
+
+  async write(count: number): Promise<void> {
+    for (let written = 0; written < count; written += 1) {
+      this.get('a').member.propose(encodeCommand(create(`w${this.done.length}-${written}`)), () => undefined);
+      await this.settle();
+    }
+  }
+}
+
+test('10.2.2 all that one turn brings is one append for each follower and one write, and answers each once', async (t) => {
+  const cluster = await Cluster.start(['a', 'b', 'c']);
+  const { member } = cluster.get('a');
+  t.is(member.core.role, 'leader');
+  const { syncs } = member.counters;
+  const answers: string[] = [];
+  cluster.done.length = 0;
+  for (let made = 0; made < 50; made += 1)
+    member.propose(encodeCommand(create(`all-${made}`)), (outcome) =>
+      answers.push(outcome.ok ? `${outcome.entry.index}` : outcome.error.code),
+    );
+  cluster.runTurns();
+  t.deepEqual(cluster.done, ['a sends append of 50 to b', 'a sends append of 50 to c', 'a writes']);
+  t.is(member.counters.syncs, syncs + 1);
+  t.deepEqual(answers, []);
+  await cluster.settle();
+  const first = member.appliedIndex - 49;
+  t.deepEqual(
+    answers,
+    Array.from({ length: 50 }, (_, place) => `${first + place}`),
+  );
+});
+
+test('10.2.1 the leader writes while its followers write; a follower writes before it acknowledges', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  cluster.done.length = 0;
+  await cluster.write(1);
+  const { done } = cluster;
+  const sent = done.indexOf('a sends append of 1 to b');
+  t.true(sent >= 0 && sent < done.indexOf('a writes'), done.join('\n'));
+  t.true(done.indexOf('b writes') >= 0 && done.indexOf('b writes') < done.indexOf('b sends appendReply to a'));
+});
+
+test('during a slow sync a follower answers heartbeats, acknowledges nothing, and collects the next write', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  const leader = cluster.get('a').member;
+  cluster.slow.add('b');
+  await cluster.write(1);
+  await cluster.tick(1);
+  const before = leader.appliedIndex;
+  cluster.done.length = 0;
+  await cluster.write(3);
+  await cluster.tick(25);
+  t.true(cluster.done.includes('b sends heartbeatReply to a'));
+  t.false(cluster.done.includes('b sends appendReply to a'));
+  t.is(leader.core.role, 'leader');
+  for (const applied of [before + 1, before + 3]) {
+    t.is(cluster.syncs.length, 1);
+    cluster.syncs.pop()?.();
+    await cluster.settle();
+    t.is(leader.appliedIndex, applied);
+  }
+});
+
+test('a leader does not count its own entry before its slow sync has returned', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  const { core } = cluster.get('a').member;
+  cluster.slow.add('a');
+  await cluster.write(1);
+  const before = core.commit;
+  await cluster.write(1);
+  t.is(core.commit, before);
+  cluster.syncs.pop()?.();
+  await cluster.settle();
+  t.is(core.commit, before + 1);
+});
+
+test('a transfer that outlasts many compactions needs one snapshot, and compaction goes on after it', async (t) => {
+  const cluster = await Cluster.start(['a', 'b', 'c']);
+  const [leader, slow] = [cluster.get('a'), cluster.get('c')];
+  cluster.away.add('c');
+  await cluster.write(40);
+  const link = Promise.withResolvers<void>();
+  cluster.link = link.promise;
+  cluster.away.delete('c');
+  await cluster.tick(30);
+  await cluster.write(60);
+  link.resolve();
+  await cluster.tick(60);
+  t.is(slow.member.appliedIndex, leader.member.appliedIndex);
+  t.is(slow.member.counters.snapshotsInstalled, 1);
+  await cluster.write(2);
+  t.true(leader.member.appliedIndex - leader.storage.raft.firstIndex() < 15);
+});
+
+test('the log is kept for a follower only up to a bound', (t) => {
+  const compactsWith = (entryBytes: number): boolean => {
+    let isCompacted = false;
+    const compactLog = () => {
+      isCompacted = true;
+      return Promise.resolve(1);
+    };
+    new Compaction({
+      storage: { raft: { firstIndex: () => 1 }, model: { sizeBytes: () => 0 }, compactLog } as unknown as Storage,
+      policy: compaction,
+      applied: () => 1_006,
+      followers: () => [{ isCatchingUp: true, match: 0, full: false, silentTicks: 0 }],
+      compacted: () => undefined,
+      modelFellBack: () => undefined,
+      failed: () => undefined,
+    }).compactWhenDue([{ type: 'normal', term: 1, index: 1_006, data: new Uint8Array(entryBytes) }]);
+    return isCompacted;
+  };
+  t.deepEqual([compactsWith(heldBytesMin >> 11), compactsWith(heldBytesMin >> 9)], [false, true]);
+});
+
+test('compaction keeps a tail: who is a little behind goes on from the log, who is far behind gets a snapshot', async (t) => {
+  const cluster = await Cluster.start(['a', 'b', 'c']);
+  const [leader, slow] = [cluster.get('a'), cluster.get('c')];
+  const compactedTo = () => leader.storage.raft.firstIndex() - 1;
+  const due = compaction.everyEntries + compaction.keepEntries;
+  await cluster.write(40);
+  while (leader.member.appliedIndex - compactedTo() !== due - 4) await cluster.write(1);
+  await cluster.tick(1);
+  const before = compactedTo();
+  cluster.away.add('c');
+  await cluster.write(4);
+  t.true(compactedTo() > before, 'the log was compacted while c was away');
+  t.is(leader.member.appliedIndex - compactedTo(), compaction.keepEntries);
+  cluster.away.delete('c');
+  await cluster.tick(12);
+  t.is(slow.member.appliedIndex, leader.member.appliedIndex);
+  t.is(slow.member.counters.snapshotsInstalled, 0);
+
+  cluster.away.add('c');
+  await cluster.write(40);
+  cluster.away.delete('c');
+  await cluster.tick(60);
+  t.is(slow.member.appliedIndex, leader.member.appliedIndex);
+  t.is(slow.member.counters.snapshotsInstalled, 1);
+});

@@ -1,0 +1,299 @@
+/** A member that lost part of its past: filled up before it votes or acknowledges again (`node/raft/past.ts`). */
+import test from 'ava';
+import { type Message, unknownDebt } from '../../../node/raft/index.js';
+import { Cluster } from './harness/cluster.js';
+import { Lone } from './harness/lone.js';
+import { bytes } from './harness/machine.js';
+
+const hint = { commit: 0, commitTerm: 0 };
+/** A sender's record of `a`, with or without its present life. */
+const remembers = (life: number, term = 0) => [{ id: 'a', life, before: 0, term, index: 0 }];
+
+/** `a` leads, and what `b` has on its disk goes back to before the last write. */
+function withOlderCopy(): Cluster {
+  const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true);
+  cluster.elect('a');
+  const b = cluster.member('b');
+  cluster.propose('a', 'before');
+  const copy = b.disk.copy();
+  cluster.propose('a', 'after');
+  cluster.crash('b');
+  b.disk = copy;
+  return cluster;
+}
+
+test('an older copy is noticed by what the others remember, filled up without its help, and then a full voter again', (t) => {
+  const cluster = withOlderCopy();
+  const from = cluster.sent.length;
+  cluster.restart('b').tick();
+  t.true(cluster.raft('b').isDoubtful);
+  const acknowledged = () =>
+    cluster.sent.slice(from).some((each) => each.from === 'b' && each.type === 'appendReply' && !each.rejected);
+  t.false(acknowledged());
+  cluster.tickUntil(() => cluster.raft('b').debt === undefined);
+  cluster.tick(3);
+  t.true(acknowledged());
+  t.deepEqual(cluster.values('b'), ['before', 'after']);
+  // With one of the others away, its vote and its acknowledgements are needed.
+  cluster.crash('c');
+  t.true(cluster.propose('a', 'more').ok);
+  cluster.tick(3);
+  t.deepEqual(cluster.values('b'), ['before', 'after', 'more']);
+});
+
+test('while the only one that holds what it lost is away it elects nobody, names that one, and goes on when it is back', (t) => {
+  const cluster = withOlderCopy();
+  cluster.crash('a');
+  cluster.member('b').disk.debt = unknownDebt; // its directory is a copy
+  cluster.restart('b').tick(80);
+  t.is(cluster.leader, undefined);
+  t.deepEqual(cluster.raft('b').waitsFor(), ['a']);
+  cluster.restart('a');
+  cluster.tickUntil(() => cluster.leader !== undefined);
+  cluster.tickUntil(() => cluster.values('b').length === 2);
+  t.deepEqual(cluster.values('b'), ['before', 'after']);
+});
+
+test('copies of all members, started together, find out by themselves which is the best', (t) => {
+  const cluster = withOlderCopy();
+  for (const id of ['a', 'c']) cluster.crash(id);
+  for (const id of ['a', 'b', 'c']) cluster.member(id).disk.debt = unknownDebt;
+  for (const id of ['a', 'b', 'c']) cluster.restart(id);
+  cluster.tickUntil(() => cluster.leader !== undefined);
+  cluster.tickUntil(() => ['a', 'b', 'c'].every((id) => cluster.values(id).length === 2));
+  t.deepEqual(cluster.values('b'), ['before', 'after']);
+});
+
+test('a vote that it has forgotten makes it doubtful, although no entry is missing', (t) => {
+  const lone = new Lone({ log: [1], hasLives: true });
+  const answer = { type: 'preVoteReply', term: 1, granted: false, ...hint } as const;
+  lone.hear({ ...answer, pasts: [{ id: 'a', life: 1, before: 0, term: 1, index: 1 }] });
+  t.false(lone.raft.isDoubtful);
+  lone.hear({ ...answer, pasts: [{ id: 'a', life: 1, before: 0, term: 2, index: 0 }] });
+  t.true(lone.raft.isDoubtful);
+});
+
+test('where the logs of the others end counts only if they say it after this life has begun', (t) => {
+  const lone = new Lone({ log: [1, 1], hasLives: true, debt: unknownDebt });
+  const end = { type: 'preVote', life: 1, lastTerm: 1, ...hint } as const;
+  for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 2, pasts: remembers(0) });
+  t.deepEqual(lone.raft.waitsFor(), ['b', 'c'], 'these were under way when it still had what it lost');
+  for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 3, pasts: remembers(1) });
+  t.true(lone.raft.isDoubtful, 'what one of them has stored since, the other may have counted');
+  for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, 1) });
+  t.true(lone.raft.isDoubtful, 'these were under way when it asked again');
+  for (const from of ['b', 'c'])
+    lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, lone.raft.term) });
+  t.deepEqual(lone.raft.debt, { term: 1, index: 4 });
+});
+
+test('an entry that was committed with a forgotten acknowledgement, after another had said where its log ends, is not lost', (t) => {
+  const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
+  const { network } = cluster;
+  const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
+  const copy = b.disk.copy();
+  copy.debt = unknownDebt;
+  // The disk of the leader hangs. The follower `b` stores the entry, and its answer is under way while it goes back.
+  a.diskHangs = true;
+  a.raft.propose([bytes('x')], 'x');
+  a.take();
+  const appends = network.splice(0);
+  for (const message of appends) if (message.to === 'b') b.raft.step(message);
+  b.work();
+  const answers = network.splice(0);
+  cluster.cut('a').crash('b');
+  b.disk = copy;
+  cluster.restart('b').tick(40, ['b', 'c']);
+  t.deepEqual(b.raft.waitsFor(), ['a'], '`c` has said where its log ends');
+  // Only now does `c` store the entry, and the leader counts both.
+  for (const message of appends) if (message.to === 'c') c.raft.step(message);
+  c.work();
+  for (const message of [...answers, ...network.splice(0)]) if (message.to === 'a') a.raft.step(message);
+  a.take();
+  for (const message of network.splice(0)) if (message.to === 'c') c.raft.step(message);
+  c.work();
+  t.deepEqual(cluster.values('c'), ['x']);
+  // The leader loses power before it has stored the entry.
+  cluster.crash('a').crash('c').heal();
+  a.diskHangs = false;
+  cluster.restart('a').tick(80);
+  t.is(cluster.leader, undefined);
+  cluster.restart('c').tickUntil(() => cluster.values('b').length > 0);
+  t.deepEqual(cluster.values('b'), ['x']);
+});
+
+test('a member that has started and not applied its configuration yet says what it remembers all the same', (t) => {
+  const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
+  const [a, c] = [cluster.member('a'), cluster.member('c')];
+  const copy = a.disk.copy();
+  // `c` hears what `a` has promised, and does not get the entry.
+  cluster.deliverOnly(({ to, type }) => to !== 'c' || type !== 'append').propose('a', 'x');
+  cluster.tick(20);
+  t.deepEqual(cluster.values('b'), ['x']);
+  for (const id of ['a', 'b', 'c']) cluster.crash(id);
+  a.disk = copy;
+  cluster.heal().restart('a');
+  a.raft.campaign();
+  a.work();
+  // The question is there before `c` has done anything.
+  c.restart();
+  for (const message of cluster.network.splice(0)) cluster.deliver(message);
+  cluster.tick(80);
+  t.true(a.raft.isDoubtful);
+  t.is(cluster.leader, undefined);
+  cluster.restart('b').tickUntil(() => cluster.values('a').length > 0);
+  t.deepEqual(cluster.values('a'), ['x']);
+});
+
+test('a member that has started and not applied its configuration yet votes for nobody before the others have spoken', (t) => {
+  const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
+  const [b, c] = [cluster.member('b'), cluster.member('c')];
+  const copy = b.disk.copy();
+  cluster.cut('c').propose('a', 'x');
+  t.deepEqual(cluster.values('a'), ['x']);
+  cluster.crash('b');
+  b.disk = copy;
+  for (let i = 0; i < 10; i++) c.raft.tick();
+  c.raft.campaign();
+  c.work();
+  // The requests of `c`, which has missed everything, arrive first both times.
+  for (const _ of ['preVote', 'vote']) {
+    b.restart();
+    for (const message of cluster.network.splice(0)) if (message.to === 'b') b.raft.step(message);
+    b.work();
+    for (const message of cluster.network.splice(0)) if (message.to === 'c') c.raft.step(message);
+    c.work();
+    b.crash();
+  }
+  t.not(c.raft.role, 'leader');
+  cluster.heal().restart('b');
+  cluster.tickUntil(() => cluster.values('c').length > 0);
+  t.deepEqual(cluster.values('c'), ['x']);
+});
+
+test('it learns what it owes in a term in which it cannot have voted before', (t) => {
+  const lone = new Lone({ log: [1, 1], hasLives: true, debt: unknownDebt });
+  const end = { type: 'preVote', life: 1, lastTerm: 1, lastIndex: 2, ...hint, pasts: remembers(1) } as const;
+  lone.hear({ ...end, from: 'b', term: 5 });
+  lone.hear({ ...end, from: 'c', term: 4 });
+  const { term } = lone.raft;
+  t.is(term, 5);
+  for (const from of ['b', 'c']) lone.hear({ ...end, from, term, pasts: remembers(1, term) });
+  t.is(lone.raft.debt, undefined);
+  const vote = { type: 'vote', lastTerm: 1, lastIndex: 2, transfer: false, ...hint } as const;
+  t.like(lone.hear({ ...vote, from: 'c', term: term - 1 }).at(-1), { type: 'voteReply', granted: false });
+  t.like(lone.hear({ ...vote, from: 'c', term }).at(-1), { type: 'voteReply', granted: true });
+});
+
+test('told to take over it does not vote for itself before the others have said what it has promised', (t) => {
+  const lone = new Lone({ log: [1], hasLives: true });
+  lone.hear({ type: 'timeoutNow', term: 1 });
+  t.is(lone.raft.term, 1);
+  for (const from of ['b', 'c']) lone.hear({ type: 'preVoteReply', from, term: 1, granted: false, ...hint });
+  lone.hear({ type: 'timeoutNow', term: 1 });
+  t.is(lone.raft.term, 2);
+});
+
+test('of two processes that run from one disk, what the earlier acknowledges does not count', (t) => {
+  const lone = new Lone({ hasLives: true }).lead();
+  const index = lone.log.length;
+  const term = lone.raft.term;
+  lone.hear({ type: 'heartbeatReply', life: 2, term });
+  const acknowledgement = { type: 'appendReply', term, rejected: false, index, hintIndex: 0, hintTerm: 0 } as const;
+  lone.hear({ ...acknowledgement, life: 1 });
+  t.is(lone.raft.commit, 0);
+  lone.hear({ ...acknowledgement, life: 2 });
+  t.is(lone.raft.commit, index);
+});
+
+test('a vote that was forgotten and arrives late elects nobody without what was acknowledged since', (t) => {
+  const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true);
+  cluster.elect('a');
+  const b = cluster.member('b');
+  const copy = b.disk.copy();
+  // `c` asks for votes, and `b` gives its own.
+  cluster.forgetLeader();
+  const late: Message[] = [];
+  cluster.deliverOnly((message) => {
+    if (message.from === 'b' && message.type === 'voteReply') late.push(message);
+    return message.from !== 'a' && message.to !== 'a' && message.type !== 'voteReply';
+  });
+  cluster.raft('c').campaign();
+  cluster.settle();
+  t.is(late.length, 1);
+  // `b` forgets that, and hears of `a` alone, which still leads.
+  cluster.crash('b');
+  b.disk = copy;
+  b.disk.debt = unknownDebt;
+  cluster.deliverOnly(({ from, to }) => from !== 'c' && to !== 'c').restart('b');
+  cluster.tick(5);
+  cluster.propose('a', 'x');
+  cluster.tick(2);
+  t.deepEqual(cluster.values('a'), [], '`c` has not stored an entry of this term, so `b` does not count');
+  for (const message of late) cluster.raft('c').step(message);
+  cluster.settle();
+  t.is(cluster.raft('c').role, 'leader');
+});
+
+test('the record of a leader about itself raises no doubts when it comes back to that leader', (t) => {
+  const lone = new Lone({ log: [1, 1], hasLives: true });
+  lone.loseLeader();
+  lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
+  // Elected, and nothing of its own term is on its disk yet.
+  lone.raft.step({ type: 'voteReply', from: 'b', to: 'a', term: 2, granted: true, ...hint });
+  lone.raft.tick();
+  lone.member.take();
+  const [pasts] = lone.sent.flatMap((each) => (each.type === 'heartbeat' ? [each.pasts] : []));
+  t.truthy(pasts?.find(({ id }) => id === 'a'));
+  lone.hear({ type: 'preVoteReply', term: 3, granted: false, ...hint, pasts });
+  t.false(lone.raft.isDoubtful);
+});
+
+test('a member that votes alone does not doubt itself after a restart, whatever a learner remembers of it', (t) => {
+  const cluster = new Cluster(['a'], {}, 1, true);
+  cluster.add('b');
+  cluster.elect('a').change('a', [{ type: 'addLearner', id: 'b' }]);
+  cluster.propose('a', 'x');
+  cluster.tick(10).crash('a').tick(20).restart('a').tick(40);
+  t.is(cluster.leader, 'a');
+});
+
+/** `a` was replaced, and is gone for good; `b` comes back as it was before. Others may be copies too, of today. */
+function withReplacedMember(others: readonly string[], areCopies: boolean): Cluster {
+  const cluster = new Cluster(['a', 'b'], {}, 1, true);
+  cluster.elect('a');
+  const b = cluster.member('b');
+  const [copy, machine] = [b.disk.copy(), b.machine];
+  for (const id of others) {
+    cluster.add(id);
+    cluster.change('a', [{ type: 'addVoter', id }]);
+    cluster.tick(5);
+  }
+  cluster.elect('c');
+  cluster.change('c', [{ type: 'remove', id: 'a' }]);
+  cluster.propose('c', 'after');
+  cluster.tick(3);
+  for (const id of ['a', 'b', ...others]) cluster.crash(id);
+  b.disk = copy;
+  [b.machine, b.durableMachine] = [machine, machine];
+  for (const id of areCopies ? ['b', ...others] : ['b']) cluster.member(id).disk.debt = unknownDebt;
+  cluster.restart('b').tick(50);
+  for (const id of others) cluster.restart(id);
+  return cluster;
+}
+
+test('a copy from before others were replaced is filled up by members that it does not know', (t) => {
+  for (const areCopies of [false, true]) {
+    const cluster = withReplacedMember(['c', 'd'], areCopies);
+    cluster.tickUntil(() => cluster.values('b').length === 1);
+    t.deepEqual(cluster.values('b'), ['after']);
+    cluster.tickUntil(() => cluster.raft('b').debt === undefined);
+  }
+});
+
+test('where too few keep their past, one that was removed is waited for too: it may hold what was committed last', (t) => {
+  const cluster = withReplacedMember(['c'], false);
+  cluster.tick(200);
+  t.is(cluster.leader, undefined);
+  t.deepEqual(cluster.raft('b').waitsFor(), ['a']);
+});

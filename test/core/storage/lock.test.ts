@@ -1,0 +1,12 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { lockDirectory } from '../../../node/storage/directory/lock.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+test('a file in the place of the data directory, or above it, is a wrong setting', (t) => {
+  const file = join(temporaryDirectory('lock'), 'file');
+  writeFileSync(file, '');
+  for (const directory of [file, join(file, 'data')])
+    t.throws(() => lockDirectory(directory), { code: 'invalid-config', message: /is a file, or lies below one/ });
+});

@@ -1,0 +1,35 @@
+/** Runs in a mount namespace of its own, and prints how a start and the doctor fail on a disk without inodes or write access. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { examineDirectory } from '../../../node/storage/directory/doctor.js';
+import { inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
+import { SmallDisk } from '../../support/small-disk.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { begin } from './storage-contract.js';
+
+const disk = new SmallDisk(join(temporaryDirectory('read-only'), 'disk'), 64 << 20).directory;
+const directory = join(disk, 'data');
+const storage = openStorage({ directory, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: Date.now });
+await begin(storage);
+storage.close();
+
+function codeOf(work: () => unknown): string {
+  try {
+    return JSON.stringify(work());
+  } catch (error) {
+    return toQuorateError(error).code;
+  }
+}
+
+const used = execFileSync('df', ['--output=iused', disk], { encoding: 'utf8' }).trim().split(/\s+/).at(-1);
+const codes = [`nr_inodes=${used}`, 'ro,nr_inodes=1000'].map((options) => {
+  execFileSync('mount', ['-o', `remount,${options}`, disk]);
+  return [
+    codeOf(() => inspectDirectory(directory)),
+    codeOf(() => examineDirectory(directory)),
+    codeOf(() => lockDirectory(join(disk, 'new', 'data'))),
+  ];
+});
+execFileSync('umount', ['--lazy', disk]);
+console.log(JSON.stringify(codes));

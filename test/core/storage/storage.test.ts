@@ -1,0 +1,27 @@
+import ava from 'ava';
+import { openStorage, type Storage } from '../../../node/storage/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { restoreContract } from './restore-contract.js';
+import { storageContract } from './storage-contract.js';
+
+// Tests that run in turn share one worker thread of storage.
+const test = ava.serial;
+
+const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
+
+const onFiles = (label: string) => {
+  const directory = temporaryDirectory(label.replaceAll(' ', '-'));
+  let storage: Storage = openStorage({ ...about, directory });
+  return {
+    storage: () => storage,
+    crash: () => {
+      // A close stands in for a crash here; kill.test.ts tests real crashes.
+      storage.close();
+      storage = openStorage({ ...about, directory });
+      return storage;
+    },
+  };
+};
+
+storageContract(test, 'files', onFiles);
+restoreContract(test, 'files', onFiles);

@@ -1,0 +1,27 @@
+/** A short run of random kills. `npm run kill` makes the long one. */
+import test from 'ava';
+import { describeRound, describeRounds, type RoundReport } from './report.js';
+import { startKillRun } from './rounds.js';
+
+const rounds = 12;
+/** The last round is one of those that compare the models. */
+const hashEvery = 3;
+const given = process.env['QUORATE_KILL_SEED'];
+
+test(`${rounds} rounds of SIGKILL at random moments: nothing acknowledged is lost, nothing is there twice`, async (t) => {
+  t.timeout(600_000);
+  const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
+  t.log(`again: QUORATE_KILL_SEED=${seed} npm test -- test/faults/kill/kill.test.ts`);
+  const said: string[] = [];
+  const run = await startKillRun({ seed, hashEvery, say: (line) => said.push(line) });
+  t.teardown(() => run.end());
+  const reports: RoundReport[] = [];
+  while (reports.length < rounds) {
+    const report = await run.round();
+    reports.push(report);
+    said.push(describeRound(report));
+    t.deepEqual(report.problems, [], said.join('\n'));
+  }
+  for (const line of describeRounds(reports)) t.log(line);
+  t.true(reports.reduce((sum, each) => sum + each.acknowledgedWrites, 0) > 10 * rounds);
+});

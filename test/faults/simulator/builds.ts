@@ -1,0 +1,85 @@
+/**
+ * Members of an older build beside those of this one, as in a rolling upgrade. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of the
+ * older build. Each start of a controller then draws its build, so that members are upgraded and taken back at any moment.
+ */
+import { registerHooks } from 'node:module';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/raft-codec.js';
+import { Member } from '../../../node/cluster/member.js';
+import { SnapshotFetcher, SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
+import type { Message } from '../../../node/raft/types.js';
+import type { Plan } from './plan.js';
+
+export interface Build {
+  readonly name: 'this' | 'older';
+  readonly Member: typeof Member;
+  readonly SnapshotFetcher: typeof SnapshotFetcher;
+  readonly SnapshotServer: typeof SnapshotServer;
+  readonly encodeRaftMessage: typeof encodeRaftMessage;
+  readonly decodeRaftMessage: typeof decodeRaftMessage;
+}
+
+export const thisBuild: Build = {
+  name: 'this',
+  Member,
+  SnapshotFetcher,
+  SnapshotServer,
+  encodeRaftMessage,
+  decodeRaftMessage,
+};
+
+const folder = process.env['QUORATE_TEST_OLD_BUILD'];
+export const olderBuild: Build | undefined = folder === undefined ? undefined : await load(folder);
+
+async function load(dist: string): Promise<Build> {
+  const urlOf = (file: string): string => pathToFileURL(path.join(path.resolve(dist), file)).href;
+  const errors = urlOf('messaging/errors.js');
+  // Both builds share one class of errors, because the simulated disk and the older member meet in one process.
+  registerHooks({
+    resolve(specifier, context, nextResolve) {
+      const resolved = nextResolve(specifier, context);
+      return resolved.url === errors
+        ? { ...resolved, url: new URL('../../../messaging/errors.js', import.meta.url).href }
+        : resolved;
+    },
+  });
+  const parts: readonly object[] = await Promise.all(
+    ['messaging/raft-codec.js', 'node/cluster/member.js', 'node/cluster/snapshot-transfer.js'].map(
+      (file) => import(urlOf(file)),
+    ),
+  );
+  return Object.assign({}, ...parts, { name: 'older' });
+}
+
+/** A message as it arrives: in the older build's form where one end is of that build. `life`: of the process that sends it. */
+export function carried(message: Message, sender: Build, receiver: Build, life: number): Message {
+  if (sender === receiver && sender === thisBuild) return message;
+  const bytes = sender.encodeRaftMessage({
+    protocol: { min: 1, max: 1 },
+    clusterId: 'simulated',
+    incarnation: life,
+    logTimeline: null,
+    message: message as RaftWireMessage,
+  });
+  const decoded = receiver.decodeRaftMessage(bytes, message.from, message.to, { min: 1, max: 1 });
+  if (decoded === 'undecodable' || !('message' in decoded))
+    throw new Error(`${message.type} of the ${sender.name} build is not understood`);
+  return { ...decoded.message, ...(receiver === thisBuild ? { life } : {}) } as Message;
+}
+
+/** Faults that only this build survives: the older one is told in its documentation to avoid them. */
+const survivedByThisBuild: ReadonlySet<string> = new Set([
+  'set back',
+  'empty disk',
+  'hung lane',
+  'recover',
+  'rejoin',
+  'operation',
+]);
+
+export function forBothBuilds(plan: Plan): Plan {
+  return olderBuild === undefined
+    ? plan
+    : { ...plan, actions: plan.actions.filter(({ type }) => !survivedByThisBuild.has(type)) };
+}

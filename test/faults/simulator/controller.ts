@@ -1,0 +1,894 @@
+/**
+ * One controller of the simulated world: a disk, and lives of the production `Member` on it, one after the other, each with
+ * its own clock, transport and storage. It starts by the production's table, as a real controller does.
+ */
+import { encode } from '@msgpack/msgpack';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Timeline } from '../../../messaging/position.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Clock } from '../../../node/cluster/clock.js';
+import type { AppliedEntry, Member } from '../../../node/cluster/member.js';
+import type { SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
+import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { examineForRecovery } from '../../../node/cluster/start/recover-directory.js';
+import { createTimelineUnasked } from '../../../node/cluster/start/timeline.js';
+import type { PeerVerb, Transport } from '../../../node/cluster/transport/index.js';
+import { otherLogOf } from '../../../node/cluster/transport/other-log.js';
+import { unknownDebt } from '../../../node/raft/past.js';
+import type { Message, NodeId, Role, Term } from '../../../node/raft/types.js';
+import type { OperationService } from '../../../node/server/operations/index.js';
+import { Alarms } from '../../../node/server/publish/alarms.js';
+import { LostPast } from '../../../node/server/watch/lost-past.js';
+import { doubtCopy, dropDamagedTail } from '../../../node/storage/log/lost-past.js';
+import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
+import { type Random, seededRandom } from '../../support/random.js';
+import { type Build, carried, olderBuild, thisBuild } from './builds.js';
+import { directoryOf, type Watched } from './checker.js';
+import { PowerLoss, SimulatedDisk, SimulatedStorage } from './disk.js';
+import type { Log } from './logs.js';
+import { clusterId, clusterName } from './names.js';
+import { Office, silentLog } from './office.js';
+import { operationServiceOf } from './operations.js';
+import type { World } from './world.js';
+
+/** How a peer is asked for something that is not Raft. */
+interface PeerRequest {
+  readonly from: SimulatedController;
+  readonly verb: string;
+  readonly body: Uint8Array;
+  readonly settle: (answer: Uint8Array | QuorateError) => void;
+}
+
+const pace = { describeTimeoutMs: 150, retryWaitMs: 10, noRoomWaitMs: 100 };
+/** A controller does not start on a full disk; its supervisor tries again after this time. */
+const startAgainMs = 40;
+
+/** A process: its storage, and what it does beside Raft. */
+interface Process {
+  readonly number: number;
+  readonly storage: SimulatedStorage;
+  readonly server: SnapshotServer;
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly lostPast: LostPast;
+  readonly office: Office | undefined;
+}
+
+/** The member of a process. The member may end before the process, and another one may take its place: recovery begins a new log. */
+interface Life {
+  readonly number: number;
+  readonly member: Member;
+  readonly watched: Watched;
+  receive: ((message: Message) => void) | undefined;
+  operations: OperationService | undefined;
+}
+
+/** `refused` is for good: its disk is spoilt. `left behind`: recovery began another log than its own. */
+export type Standing = 'blank' | 'running' | 'recovering' | 'damaged' | 'left behind' | 'down' | 'refused';
+
+export class SimulatedController {
+  readonly id: NodeId;
+  readonly generation: number;
+  /** Its name for the checker, to which each generation of an id is another member. */
+  readonly directory: string;
+  readonly place: number;
+  readonly disk = new SimulatedDisk();
+  readonly #world: World;
+  readonly #random: Random;
+  standing: Standing = 'blank';
+  knowsRemoved = false;
+  life: Life | undefined;
+  #process: Process | undefined;
+  /** The build of the present or last process. */
+  build = thisBuild;
+  /** The controller is lost, or thought to be, so its supervisor does not start it. */
+  isGone = false;
+  /** The log that a blank controller is to join. */
+  #joins: Log | undefined;
+  /** Blank, and there: an operation may make it a member. */
+  #awaitsJoining = false;
+  /** Counts the processes of this controller, so that the work of one does not reach the next. */
+  #lives = 0;
+  #paused = false;
+  readonly #deferred: (() => void)[] = [];
+  #clockRate = 1;
+  #clockBase = { at: 0, value: 0 };
+  clockOffsetMs = 0;
+  slowDisk: number;
+  /** Until then nothing gets to its disk. */
+  stalledUntil = 0;
+
+  constructor(world: World, { id, generation }: { id: NodeId; generation: number }, place: number, seed: number) {
+    this.#world = world;
+    this.id = id;
+    this.generation = generation;
+    this.directory = directoryOf(id, generation);
+    this.place = place;
+    this.#random = seededRandom(seed);
+    this.slowDisk = world.plan.slowDisk;
+    this.clockOffsetMs = this.#random.between(-1_000, 1_000);
+  }
+
+  /** How fast its clock runs. */
+  get clockRate(): number {
+    return this.#clockRate;
+  }
+
+  set clockRate(rate: number) {
+    this.#clockBase = { at: this.#world.queue.now, value: this.#monotonicMs };
+    this.#clockRate = rate;
+  }
+
+  /** Never goes back, however its rate changes. */
+  get #monotonicMs(): number {
+    const { at, value } = this.#clockBase;
+    return value + (this.#world.queue.now - at) * this.#clockRate;
+  }
+
+  get isRunning(): boolean {
+    return this.life !== undefined;
+  }
+
+  /** Whether the controller has a process, with or without a member. */
+  get isAlive(): boolean {
+    return this.#process !== undefined;
+  }
+
+  get office(): Office | undefined {
+    return this.#process?.office;
+  }
+
+  /** Which process it is; none has the number of another. */
+  get processNumber(): number | undefined {
+    return this.#process?.number;
+  }
+
+  /** The one that its disk holds, or that it is to join. */
+  get log(): Log {
+    const id = this.disk.model.meta()?.logTimeline.id;
+    const { logs, log } = this.#world;
+    return (id === undefined ? this.#joins : logs.find(({ timeline }) => timeline.id === id)) ?? log;
+  }
+
+  /** The newest that it knows of: as the controller of production says it. */
+  get logTimeline(): Timeline | null {
+    return this.#process?.storage.raft.removedMark()?.leftBehindBy ?? this.disk.model.meta()?.logTimeline ?? null;
+  }
+
+  get isLeftBehind(): boolean {
+    return (this.#process?.storage.raft.removedMark() ?? this.disk.removed)?.leftBehindBy !== undefined;
+  }
+
+  get isPaused(): boolean {
+    return this.#paused;
+  }
+
+  get member(): Member | undefined {
+    return this.life?.member;
+  }
+
+  get role(): Role | undefined {
+    return this.life?.member.core.role;
+  }
+
+  get term(): Term {
+    return this.life?.member.core.term ?? 0;
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- its lives
+
+  /** Told by the workflow which cluster it joins. */
+  prepare(log: Log): void {
+    this.#joins = log;
+    this.disk.identity = this.#identity();
+    this.start();
+  }
+
+  /** Starts blank, and waits to be joined. */
+  awaitJoining(): void {
+    this.#awaitsJoining = true;
+    this.start();
+  }
+
+  #takeInvitation(): void {
+    if (this.disk.identity !== null) return;
+    this.#joins = this.#world.log;
+    this.disk.identity = this.#identity();
+    this.#live();
+  }
+
+  #dropInvitation(): void {
+    if (this.disk.model.meta() !== undefined) throw new QuorateError('not-blank');
+    this.disk.identity = null;
+    this.endMember('blank');
+  }
+
+  start(): void {
+    if (this.isAlive || this.isGone || this.standing === 'refused') return;
+    if (this.disk.isFull) {
+      this.#world.cover('start: no room');
+      return this.#world.restartLater(this, startAgainMs);
+    }
+    const wish = { clusterName, nodeId: this.id, bootstrap: false, restoreFrom: null, recover: false };
+    const decided = decideStart(this.disk.facts(), wish);
+    this.#world.cover(`start: ${decided.rule}`);
+    switch (decided.outcome) {
+      case 'start-blank':
+        this.standing = 'blank';
+        if (!this.#awaitsJoining) return;
+        this.#begin();
+        this.office?.start();
+        return;
+      case 'start-member':
+      case 'serve-as-removed':
+        if (this.disk.damagedMark !== null)
+          this.#world.violate('start', `${this.id} is out of service for damage, and serves again`);
+        this.#begin();
+        if (!this.#mendLog()) return;
+        if (this.isLeftBehind) this.standing = 'left behind';
+        else this.#live();
+        this.office?.start();
+        return;
+      case 'refuse':
+        this.standing = 'refused';
+        if (this.disk.damagedMark === null && !this.disk.logLost)
+          this.#world.violate('start refused', `${this.id}: ${decided.found}`);
+        return;
+      default:
+        this.#world.violate('start', `${this.id} would ${decided.outcome}`);
+    }
+  }
+
+  /** A process, which has no member yet. */
+  #begin(): Process {
+    this.#lives += 1;
+    const number = this.#lives;
+    const world = this.#world;
+    this.build = this.#drawBuild();
+    const storage = new SimulatedStorage(this.id, this.disk, world.snapshots, {
+      random: this.#random,
+      isOlderBuild: this.build === olderBuild,
+      now: () => this.#monotonicMs + this.clockOffsetMs + 1_000_000,
+      later: (delayMs, call) => this.#later(delayMs, call),
+      powerOff: () => this.#powerOff(),
+      persisted: (entries, hardState) => {
+        if (this.#process?.number !== number) world.violate('simulator', `${this.id}: a process that is gone wrote`);
+        this.log.checker.persisted(this.directory, this.disk, entries, hardState);
+      },
+      installed: (meta) => this.log.checker.installed(this.directory, meta),
+      recovered: (meta, model, before) => world.recovered(this, meta, model, before),
+      fired: (fault) => world.cover(`disk: ${fault}`),
+      doubted: (what) => {
+        world.cover(`past: ${what}`);
+        // Schedules with mixed builds set no disk back, and a leader of the first release could not end a doubt.
+        if (olderBuild !== undefined) world.violate('start', `${this.id} has an intact disk, and ${what}`);
+      },
+    });
+    const transport: Transport = {
+      send: (message) => this.#send(message),
+      receive: (handler) => {
+        if (this.life !== undefined) this.life.receive = handler;
+      },
+      request: (to, verb, body, timeoutMs) => this.#request(to, verb, body, timeoutMs),
+      answer: () => undefined,
+    };
+    const clock: Clock = {
+      now: () => this.#monotonicMs + this.clockOffsetMs + 1_000_000,
+      monotonicMs: () => this.#monotonicMs,
+      after: (delayMs, call) => {
+        const scheduled = world.queue.schedule(delayMs / this.clockRate, () => this.inLife(number, call));
+        return () => {
+          scheduled.run = undefined;
+        };
+      },
+      every: (intervalMs, call) => this.#tick(number, intervalMs, call),
+    };
+    const lostPast = new LostPast({
+      nodeId: this.id,
+      dataDirectory: '',
+      storage,
+      clock,
+      log: silentLog,
+      alarms: new Alarms(clock, () => undefined),
+      events: { cluster: (eventType: string) => world.cover(`event: ${eventType}`) },
+    });
+    const office = world.hasStatuses ? new Office(world, this, { storage, transport, clock }) : undefined;
+    this.#process = {
+      number,
+      storage,
+      server: new this.build.SnapshotServer(storage),
+      transport,
+      clock,
+      lostPast,
+      office,
+    };
+    return this.#process;
+  }
+
+  #drawBuild(): Build {
+    if (olderBuild === undefined || this.#random.chance(0.5)) return thisBuild;
+    this.#world.cover('start: as the older build');
+    return olderBuild;
+  }
+
+  #live(): void {
+    const world = this.#world;
+    const process = this.#process;
+    if (process === undefined) return;
+    const { number, storage, transport, clock } = process;
+    if (world.plan.backgroundSyncs === true) Object.assign(storage.raft, { background: this.#backgroundOf(storage) });
+    let member: Member;
+    try {
+      member = new this.build.Member({
+        alwaysSyncsInBackground: true,
+        nodeId: this.id,
+        identity: () => this.#identity(),
+        storage,
+        transport,
+        snapshots: new this.build.SnapshotFetcher({
+          storage,
+          transport,
+          clock,
+          pace: { ...pace, chunkBytes: world.plan.chunkBytes, requestTimeoutMs: world.plan.requestTimeoutMs },
+          onAbandoned: () => world.cover('snapshot: transfer given up'),
+        }),
+        clock,
+        scheduler: { turn: (call) => this.#turn(number, call), afterSend: (call) => this.#afterSend(number, call) },
+        random: () => this.#random.next(),
+        timing: world.plan.timing,
+        compaction: world.plan.compactions[this.place % world.plan.compactions.length],
+        limits: world.plan.limits,
+        listener: {
+          applied: (entries) => this.#applied(number, entries),
+          leadership: ({ role }) => {
+            this.office?.changed();
+            if (this.life?.number === number) this.life.operations?.setLeading(role === 'leader');
+          },
+          removed: () => this.#onRemoved(),
+          snapshotInstalled: () => undefined,
+          compacted: () => world.cover('log: compacted'),
+          storageFull: (full) => world.cover(full ? 'role: stays without room' : 'role: has room again'),
+          failed: (error) => this.#failed(number, error),
+        },
+      });
+    } catch (error) {
+      return this.#startFailed(error);
+    }
+    const { core } = member;
+    const watched: Watched = {
+      id: this.id,
+      generation: this.generation,
+      directory: this.directory,
+      get role() {
+        return core.role;
+      },
+      get term() {
+        return core.term;
+      },
+      get leader() {
+        return core.leader;
+      },
+      get commit() {
+        return core.commit;
+      },
+      get isDoubtful() {
+        return core.isDoubtful;
+      },
+      status: () => core.status(),
+    };
+    member.setPriorities(world.priorities);
+    this.life = { number, member, watched, receive: undefined, operations: undefined };
+    if (world.hasOperations && process.office !== undefined) {
+      this.#watchChanges(member, watched);
+      const { server, office } = process;
+      this.life.operations = operationServiceOf(world, this, member, { storage, transport, clock, server, office });
+    }
+    this.standing = 'running';
+    this.log.checker.started(this.disk, watched);
+    process.lostPast.watchDebt(member);
+    member.start();
+  }
+
+  /** Stores at once, and reports the sync later. A write that is lost with the power is like one that never began. */
+  #backgroundOf({ raft }: Storage): BackgroundSync {
+    const sync = (): Promise<void> => {
+      const delayMs = this.#random.chance(this.slowDisk) ? this.#random.next() * 90 : this.#random.next();
+      return new Promise((resolve) =>
+        this.#later(Math.max(delayMs, this.stalledUntil - this.#world.queue.now), resolve),
+      );
+    };
+    return {
+      persist: (batch) => {
+        raft.persist(batch);
+        return sync();
+      },
+      probe: sync,
+    };
+  }
+
+  /** Tells the checker of the changes that an operation asks of the member. */
+  #watchChanges(member: Member, watched: Watched): void {
+    const { checker } = this.log;
+    const propose = member.proposeConfChange.bind(member);
+    member.proposeConfChange = (change, callback) => {
+      const before = member.core.status();
+      propose(change, callback);
+      if (member.core.role === 'leader' && member.core.status().lastIndex > before.lastIndex)
+        checker.changeAccepted(watched, before.applied, before.lastIndex);
+    };
+    const transfer = member.transferLeadership.bind(member);
+    member.transferLeadership = (target) => {
+      checker.transferAsked(this.directory);
+      return transfer(target);
+    };
+  }
+
+  #startFailed(error: unknown): void {
+    if (error instanceof QuorateError && error.code === 'damaged') this.#meetDamage(error);
+    else
+      this.#world.violate(
+        'member cannot start',
+        `${this.id}: ${error instanceof Error ? error.message : String(error)}`,
+      );
+  }
+
+  /** Ends the process at once. A kill keeps written data; a loss of power keeps only synced data. */
+  crash(how: 'kill' | 'power'): void {
+    if (this.#process === undefined) return;
+    this.life = undefined;
+    this.#process = undefined;
+    this.#lives += 1;
+    this.standing = 'down';
+    this.#paused = false;
+    this.#deferred.length = 0;
+    if (how === 'power') this.disk.losePower(this.#random);
+    else this.disk.loseProcess();
+  }
+
+  #powerOff(): void {
+    this.crash('power');
+    this.#world.restartLater(this, this.#random.between(1, 200));
+  }
+
+  /** Calls an emptied controller back under its name, as a leader does. */
+  comeBack(): void {
+    this.#joins = this.#world.log;
+    this.disk.identity = this.#identity();
+    this.disk.debt = unknownDebt;
+    this.#world.restartLater(this, 0);
+  }
+
+  rotSnapshot(): boolean {
+    return this.#process?.storage.rotSnapshot() ?? false;
+  }
+
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    if (!this.#paused) return;
+    this.#paused = false;
+    for (const call of this.#deferred.splice(0)) this.#world.soon(call);
+  }
+
+  // --------------------------------------------------------------------------------------------------------------- damage
+
+  /** As storage does when it is opened; false where the process ended over it. */
+  #mendLog(): boolean {
+    const process = this.#process;
+    if (process === undefined) return false;
+    try {
+      if (dropDamagedTail(process.storage)) this.#world.cover('disk: damaged end of a log dropped');
+      if (this.disk.isCopy && doubtCopy(process.storage)) this.#world.cover('past: a copied directory is doubted');
+      this.disk.isCopy = false;
+      return true;
+    } catch (error) {
+      if (error instanceof PowerLoss) return false;
+      this.crash('kill');
+      this.#world.restartLater(this, this.#random.between(1, 200));
+      return false;
+    }
+  }
+
+  /** As the controller of production: it drops what may be dropped and begins again, or goes out of service for good. */
+  #meetDamage(error: QuorateError): void {
+    const process = this.#process;
+    if (process === undefined) return;
+    this.endMember('damaged');
+    this.#world.soon(() => this.inLife(process.number, () => this.#liveWithDamage(process, error)));
+  }
+
+  #liveWithDamage({ lostPast, storage }: Process, error: QuorateError): void {
+    try {
+      if (dropDamagedTail(storage, error)) {
+        this.#world.cover('disk: damaged entries dropped');
+        return this.#live();
+      }
+    } catch (failure) {
+      if (failure instanceof PowerLoss) return;
+    }
+    lostPast.outOfService(error);
+    this.#world.cover('role: out of service');
+    this.crash('kill');
+    // The supervisor starts the controller again, and that start is refused.
+    this.#world.restartLater(this, startAgainMs);
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- a recovery
+
+  /** Stops serving and writing; the process stays. */
+  endMember(standing: Standing): void {
+    this.standing = standing;
+    const { life } = this;
+    this.life = undefined;
+    life?.operations?.stop();
+    life?.member.stop();
+  }
+
+  /** A member begins on whatever its storage holds now. */
+  beginMember(isAlone: boolean): void {
+    this.#live();
+    if (isAlone) this.life?.member.campaign();
+  }
+
+  /** The controller hears of the log that a recovery began. Its own data stays on its disk. */
+  leaveBehind(by: NodeId, logTimeline: Timeline): void {
+    const process = this.#process;
+    if (process === undefined || this.isLeftBehind) return;
+    this.#world.cover('recovery: left behind, and knows it');
+    process.lostPast.leftBehind(by, logTimeline);
+    this.knowsRemoved = true;
+    this.endMember('left behind');
+    this.office?.changed();
+  }
+
+  /** The process could not go on with a recovery that was committed: the next start does. */
+  fatal(error: unknown): void {
+    if (!isDiskTrouble(error)) this.#world.violate('recovery', `${this.id}: ${String(error)}`);
+    this.crash('kill');
+    this.#world.restartLater(this, this.#random.between(1, 100));
+  }
+
+  /** On its directory, while it does not run: as `quorate recover --data-dir` does. Calls `settled` unless the power goes off. */
+  recoverOffline(newId: () => string, settled: (error: unknown) => void): void {
+    if (this.isAlive || this.disk.isFull) return settled(new QuorateError('data-dir-locked'));
+    const { storage } = this.#begin();
+    this.standing = 'recovering';
+    const end = (error: unknown): void => {
+      this.crash('kill');
+      settled(error);
+    };
+    try {
+      const { position } = examineForRecovery(this.disk.facts(), {
+        cluster: undefined,
+        node: undefined,
+        fromRemoved: false,
+      });
+      const timeline = createTimelineUnasked([position.timeline], newId);
+      const request = { clusterName, nodeId: this.id, timeline, leftBehind: [], now: 0 };
+      storage.recover(request).then(() => end(null), end);
+    } catch (error) {
+      end(error);
+    }
+  }
+
+  #failed(number: number, error: unknown): void {
+    if (this.life?.number !== number || error instanceof PowerLoss) return;
+    if (error instanceof QuorateError && error.code === 'damaged') return this.#meetDamage(error);
+    if (error instanceof QuorateError && error.code === 'id-in-use') {
+      if (this.#isOnlyOutlivedByOtherGeneration())
+        this.#world.violate('old directory', `${this.directory} gives way to a life of another directory with its id`);
+      this.#world.cover('past: gives way to a later life');
+      this.crash('kill');
+      return this.#world.restartLater(this, this.#random.between(1, 50));
+    }
+    // A full disk is no reason to stop, but in the midst of a restore: the next start goes on with it.
+    const mayBeFull = this.#world.plan.actions.some((each) => each.type === 'restore');
+    const isFull = error instanceof QuorateError && error.code === 'storage-full';
+    if (!isDiskTrouble(error) || (isFull && !mayBeFull)) {
+      const text =
+        error instanceof Error ? (this.#world.traces ? (error.stack ?? error.message) : error.message) : String(error);
+      return this.#world.violate('member stopped', `${this.id}: ${text}`);
+    }
+    this.#world.cover('role: stopped by its disk');
+    this.crash('kill');
+    this.#world.restartLater(this, this.#random.between(1, 200));
+  }
+
+  /** Without a disk that went back, no earlier process of this directory can have had a later life. */
+  #isOnlyOutlivedByOtherGeneration(): boolean {
+    const losesPast = this.#world.plan.actions.some(({ type }) => type === 'set back' || type === 'empty disk');
+    return !losesPast && this.#world.allWithId(this.id).length > 1;
+  }
+
+  /** The member keeps running, because it may be the only one that knows that its removal is committed. */
+  #onRemoved(): void {
+    this.knowsRemoved = true;
+    // A recovery removes members of the old log without an entry there.
+    if (this.log === this.#world.log)
+      this.#world.soon(() => this.log.checker.believesRemoved(this.id, this.generation));
+    this.#world.cover('membership: knows that it is removed');
+  }
+
+  #applied(number: number, entries: readonly AppliedEntry[]): void {
+    if (this.life?.number === number) this.log.checker.applied(this.life.watched, entries);
+  }
+
+  #identity(): Identity {
+    return { clusterName, clusterId, nodeId: this.id, ...(this.generation > 0 && { generation: this.generation }) };
+  }
+
+  // ----------------------------------------------------------------------------------------------------------- time, turns
+
+  /** Calls if that process still lives; a paused one does it when it goes on. */
+  inLife(number: number, call: () => void): void {
+    if (this.#process?.number !== number) return;
+    if (this.#paused) this.#deferred.push(() => this.inLife(number, call));
+    else {
+      this.#world.active = this;
+      call();
+    }
+  }
+
+  #later(delayMs: number, call: () => void): void {
+    const number = this.#lives;
+    this.#world.queue.schedule(delayMs, () => this.inLife(number, call));
+  }
+
+  #tick(number: number, intervalMs: number, call: () => void): () => void {
+    let stopped = false;
+    const next = (): void => {
+      if (stopped || this.#process?.number !== number) return;
+      this.#world.queue.schedule(intervalMs / this.clockRate, next);
+      // Ticks that are missed while the process is paused are not made up for.
+      if (this.#paused) return;
+      this.#world.active = this;
+      call();
+      if (this.life?.number === number) this.log.checker.ticked(this.life.watched);
+    };
+    this.#world.queue.schedule((this.#random.next() * intervalMs) / this.clockRate, next);
+    return () => {
+      stopped = true;
+    };
+  }
+
+  #turn(number: number, call: () => void): void {
+    const { plan } = this.#world;
+    if (plan.lateTurns > 0 && this.#random.chance(plan.lateTurns))
+      this.#world.queue.schedule(2 * this.#random.next(), () => this.inLife(number, call));
+    else this.#world.soon(() => this.inLife(number, call));
+  }
+
+  /** Mostly the disk is done at once; sometimes much happens before. */
+  #afterSend(number: number, call: () => void): void {
+    const stalledMs = this.stalledUntil - this.#world.queue.now;
+    if (stalledMs > 0) {
+      this.#world.cover('disk: stalled');
+      this.#world.queue.schedule(stalledMs, () => this.inLife(number, call));
+      return;
+    }
+    if (this.slowDisk > 0 && this.#random.chance(this.slowDisk)) {
+      this.#world.cover('disk: slow');
+      this.#world.queue.schedule((this.#random.chance(0.15) ? 90 : 12) * this.#random.next(), () =>
+        this.inLife(number, call),
+      );
+    } else if (this.#process?.number === number) call();
+  }
+
+  // --------------------------------------------------------------------------------------------------------------- network
+
+  #send(message: Message): void {
+    const world = this.#world;
+    if (!this.isAlive) return;
+    if (this.life !== undefined) this.log.checker.sent(this.life.watched, message);
+    if (this.isLeftBehind && message.type !== 'removed')
+      world.violate('left behind', `${this.id} knows that recovery left its log behind, and sends ${message.type}`);
+    world.trace?.(() => `${this.directory} -> ${message.to}  ${describeMessage(message)}`);
+    const { logTimeline, build } = this;
+    const life = olderBuild === undefined ? 0 : (this.#process?.storage.raft.incarnation() ?? 0);
+    for (const target of world.allWithId(message.to))
+      world.network.carry(this.place, target.place, message.type, () =>
+        target.#receive(carried(message, build, target.build, life), logTimeline),
+      );
+  }
+
+  #receive(message: Message, theirs: Timeline | null): void {
+    const process = this.#process;
+    // A controller without a cluster hears nothing of Raft.
+    if (process === undefined || this.disk.identity === null) return;
+    this.inLife(process.number, () => {
+      const relation = otherLogOf(this.logTimeline, theirs);
+      if (relation !== undefined && theirs !== null) {
+        this.#world.cover(`recovery: heard from a log that is ${relation === 'conflict' ? 'in conflict' : relation}`);
+        process.office?.otherLog(message.from, theirs, relation);
+      } else this.#hear(message);
+    });
+  }
+
+  #hear(message: Message): void {
+    const { life } = this;
+    if (life === undefined) return;
+    const { checker } = this.log;
+    this.#world.trace?.(() => `${this.directory} <- ${message.from}  ${describeMessage(message)}`);
+    if ((message.toGeneration ?? 0) > this.generation)
+      this.#world.cover('rejoin: the old directory hears messages for the new one');
+    if ((message.generation ?? 0) < (this.#world.byId.get(message.from)?.generation ?? 0))
+      this.#world.cover('rejoin: the old directory is heard');
+    const heldOff = checker.isHeldOff(life.watched, message);
+    const { term } = life.watched;
+    checker.delivered(life.watched, message);
+    life.receive?.(message);
+    checker.followed(life.watched, message);
+    if (heldOff && life.watched.term > term)
+      checker.violate(
+        'stickiness',
+        `${this.id} let ${message.from} raise its term to ${message.term} although it had just heard of its leader`,
+      );
+  }
+
+  /** Hands a status over to all others that it reaches. */
+  publish(status: NodeStatus): void {
+    for (const each of this.#world.controllers) {
+      if (each === this || !each.isAlive) continue;
+      this.#world.network.carry(this.place, each.place, 'status', () => each.#hearStatus(status));
+    }
+  }
+
+  #hearStatus(status: NodeStatus): void {
+    const process = this.#process;
+    if (process !== undefined) this.inLife(process.number, () => process.office?.hear(status));
+  }
+
+  /** The statuses of the reachable controllers that arrive in time. */
+  collect(listenMs: number): Promise<readonly NodeStatus[]> {
+    const world = this.#world;
+    const heard: NodeStatus[] = [];
+    for (const each of world.controllers) {
+      if (each === this) continue;
+      world.network.carry(this.place, each.place, 'request', () => {
+        if (each.office === undefined || each.isPaused) return;
+        const status = each.office.status();
+        world.network.carry(each.place, this.place, 'answer', () => void heard.push(status));
+      });
+    }
+    return new Promise((resolve) => this.#later(listenMs, () => resolve([...heard])));
+  }
+
+  #request(to: string, verb: PeerVerb, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    const world = this.#world;
+    const number = this.#lives;
+    world.cover(`peer: ${verb}`);
+    if (verb === 'snapshot.describe') world.onFetch?.(this);
+    return new Promise((resolve, reject) => {
+      let settled = false;
+      const settle = (answer: Uint8Array | QuorateError): void =>
+        this.inLife(number, () => {
+          if (settled) return;
+          settled = true;
+          timer.run = undefined;
+          if (answer instanceof QuorateError) reject(answer);
+          else resolve(answer);
+        });
+      const timer = world.queue.schedule(timeoutMs, () => settle(new QuorateError('timeout')));
+      for (const target of world.allWithId(to))
+        world.network.carry(this.place, target.place, 'request', () =>
+          target.#answer({ from: this, verb, body, settle }),
+        );
+    });
+  }
+
+  #answer({ from, verb, body, settle }: PeerRequest): void {
+    const process = this.#process;
+    const world = this.#world;
+    const carry = (answer: Uint8Array | QuorateError): void =>
+      world.network.carry(this.place, from.place, 'answer', () => settle(answer));
+    if (process === undefined) {
+      if (this.#random.chance(0.5)) carry(new QuorateError('no-responders'));
+      return;
+    }
+    // Requests name no generation. Production ends an old directory that knows of its removal and hears its successor.
+    if (this.knowsRemoved && world.byId.get(this.id) !== this) return;
+    this.inLife(process.number, () => {
+      this.#answerPeer(process, from.id, verb, body).then(carry, (error: unknown) =>
+        carry(error instanceof QuorateError ? error : new QuorateError('internal', String(error))),
+      );
+    });
+  }
+
+  #membership() {
+    const state = this.office?.status().state ?? 'blank';
+    const now = this.#process?.clock.now() ?? 0;
+    return { state, clusterId: this.disk.identity?.clusterId ?? null, position: null, now };
+  }
+
+  #probe() {
+    const { name, version, protocol, addresses } = memberDescription(this.id);
+    return {
+      node: this.id,
+      name,
+      version,
+      protocol,
+      addresses,
+      ...this.#membership(),
+      cluster: clusterName,
+      diskFreeBytes: 1e12,
+      syncLatencyMs: 1,
+      maxPayloadBytes: 1 << 20,
+      deniedSubjects: [],
+    };
+  }
+
+  async #answerPeer({ server, office }: Process, from: NodeId, verb: string, body: Uint8Array): Promise<Uint8Array> {
+    switch (verb) {
+      case 'snapshot.describe':
+        return server.describe(body);
+      case 'snapshot.chunk':
+        return server.chunk(from, body);
+      case 'recovery.claim':
+        office?.promise(from);
+        return new Uint8Array();
+      case 'membership.ask':
+        return encode(this.#membership());
+      case 'candidate.probe':
+        return encode(this.#probe());
+      case 'candidate.prepare':
+        this.#takeInvitation();
+        return encode(this.#probe());
+      case 'member.return':
+        this.disk.debt = unknownDebt;
+        this.#takeInvitation();
+        return encode(this.#membership());
+      case 'candidate.release':
+        this.#dropInvitation();
+        return encode(this.#membership());
+      default:
+        throw new QuorateError('unknown-verb');
+    }
+  }
+}
+
+/** Whether the disk caused the error, and not the member. */
+function isDiskTrouble(error: unknown): boolean {
+  return (
+    error instanceof QuorateError &&
+    (error.code === 'internal' ||
+      error.code === 'storage-full' ||
+      error.code === 'damaged' ||
+      error.code === 'snapshot-invalid')
+  );
+}
+
+export function memberDescription(id: NodeId) {
+  return { id, name: id, version: '0.0.0', protocol: { min: 1, max: 1 }, addresses: [], addedAt: 0 };
+}
+
+export function membershipContext(ids: readonly NodeId[]): Uint8Array {
+  return encode([1, ids.map(memberDescription)]);
+}
+
+export function describeMessage(message: Message): string {
+  const pasts = 'pasts' in message ? message.pasts : undefined;
+  const remembers = pasts?.map(({ id, life, term, index }) => `${id}:${life}/${term}/${index}`).join(' ');
+  return `${describeKind(message)}${remembers ? ` remembers ${remembers}` : ''}`;
+}
+
+function describeKind(message: Message): string {
+  const { type, term } = message;
+  switch (message.type) {
+    case 'append':
+      return `append term ${term} after ${message.prevIndex}/${message.prevTerm} commit ${message.commit} [${message.entries.map((each) => `${each.index}/${each.term}${each.type === 'normal' ? '' : ` ${each.type}`}`).join(' ')}]`;
+    case 'appendReply':
+      return `appendReply term ${term} ${message.rejected ? `rejected ${message.index} hint ${message.hintIndex}/${message.hintTerm}` : `has ${message.index}`}`;
+    case 'preVote':
+    case 'vote':
+      return `${type} term ${term} last ${message.lastIndex}/${message.lastTerm}`;
+    case 'preVoteReply':
+    case 'voteReply':
+      return `${type} term ${term} ${message.granted ? 'granted' : 'refused'}`;
+    case 'heartbeat':
+      return `heartbeat term ${term} commit ${message.commit}${message.readContext === undefined ? '' : ` round ${message.readContext.round}`}`;
+    default:
+      return `${type} term ${term}`;
+  }
+}

@@ -1,0 +1,256 @@
+/**
+ * A NATS server in virtual time, and the part of the client library that controllers, routers and clients use. Each connection
+ * delivers in order, with a random delay. A connection that is cut loses what is under way, and says so to its user.
+ */
+import { EventEmitter, on } from 'node:events';
+import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/connection.js';
+import type { Random } from '../../../support/random.js';
+import type { SimulatedProcess, VirtualTime } from './virtual-time.js';
+
+type Payload = string | Uint8Array;
+
+interface Message {
+  readonly subject: string;
+  readonly reply: string | undefined;
+  readonly data: Uint8Array;
+  string(): string;
+  json(): unknown;
+  respond(payload: Payload): void;
+}
+
+interface SubscribeOptions {
+  readonly queue?: string;
+  readonly max?: number;
+  readonly callback?: (error: null, message: Message) => void;
+}
+
+interface Interest extends SubscribeOptions {
+  readonly connection: BusConnection;
+  readonly pattern: readonly string[];
+  received: number;
+  isClosed: boolean;
+}
+
+export interface BusConnectionOptions {
+  readonly owner: SimulatedProcess | undefined;
+  readonly inbox: string;
+  readonly noEcho?: boolean;
+}
+
+const delayMaxMs = 2;
+
+export class Bus {
+  readonly interests = new Set<Interest>();
+  readonly time: VirtualTime;
+  readonly random: Random;
+
+  constructor(time: VirtualTime, random: Random) {
+    this.time = time;
+    this.random = random;
+  }
+
+  connect(options: BusConnectionOptions): BusConnection {
+    return new BusConnection(this, options);
+  }
+
+  /** Returns whether anybody was subscribed. */
+  route(from: BusConnection, subject: string, data: Uint8Array, reply: string | undefined): boolean {
+    const tokens = subject.split('.');
+    const matching: Interest[] = [];
+    for (const each of this.interests)
+      if (matches(each.pattern, tokens) && each.connection.hears(from)) matching.push(each);
+    for (const [queue, group] of Map.groupBy(matching, (each) => each.queue))
+      for (const each of queue === undefined ? group : [this.random.pick(group)])
+        each.connection.deliver(each, subject, data, reply);
+    return matching.length > 0;
+  }
+}
+
+function matches(pattern: readonly string[], tokens: readonly string[]): boolean {
+  for (let place = 0; place < pattern.length; place += 1) {
+    const wanted = pattern[place];
+    if (wanted === '>') return tokens.length > place;
+    if (wanted !== '*' && wanted !== tokens[place]) return false;
+  }
+  return pattern.length === tokens.length;
+}
+
+const failure = (name: string): Error => Object.assign(new Error(name), { name });
+
+export class BusConnection {
+  readonly info = {
+    max_payload: 1024 * 1024,
+    version: '2.10.0',
+    server_name: 'simulated',
+    server_id: 'simulated',
+    host: 'localhost',
+    port: 4222,
+  };
+  readonly #bus: Bus;
+  readonly #options: BusConnectionOptions;
+  readonly #interests = new Set<Interest>();
+  readonly #statuses = new EventEmitter().setMaxListeners(0);
+  readonly #flushes = new Set<(error: Error) => void>();
+  readonly #arrivals = { up: 0, down: 0 };
+  /** Counts the interruptions, which lose all that is under way. */
+  #cuts = 0;
+  #isUp = true;
+  #isClosed = false;
+
+  constructor(bus: Bus, options: BusConnectionOptions) {
+    this.#bus = bus;
+    this.#options = options;
+  }
+
+  get asNats(): NatsConnection {
+    return this as unknown as NatsConnection;
+  }
+
+  // ---- the network
+
+  hears(sender: BusConnection): boolean {
+    return this.#isUp && !(sender === this && this.#options.noEcho === true);
+  }
+
+  setUp(isUp: boolean): void {
+    if (this.#isUp === isUp || this.#isClosed) return;
+    this.#isUp = isUp;
+    this.#cuts += 1;
+    for (const each of this.#interests) this.#bus.interests[isUp && !each.isClosed ? 'add' : 'delete'](each);
+    const type = isUp ? NatsEvents.Reconnect : NatsEvents.Disconnect;
+    const tell = (): void => {
+      for (const reject of this.#flushes) reject(failure('ConnectionError'));
+      this.#flushes.clear();
+      this.#statuses.emit('status', { type });
+    };
+    this.#bus.time.after(0, tell, this.#options.owner);
+  }
+
+  deliver(interest: Interest, subject: string, data: Uint8Array, reply: string | undefined): void {
+    this.#carry('down', () => {
+      if (interest.isClosed) return;
+      interest.received += 1;
+      if (interest.received === interest.max) this.#unsubscribe(interest);
+      const string = (): string => Buffer.from(data).toString();
+      const respond = (payload: Payload): void => (reply === undefined ? undefined : this.publish(reply, payload));
+      interest.callback?.(null, { subject, reply, data, string, json: () => JSON.parse(string()), respond });
+    });
+  }
+
+  #carry(way: 'up' | 'down', arrive: () => void): void {
+    if (!this.#isUp) return;
+    const { time, random } = this.#bus;
+    const cuts = this.#cuts;
+    // Strictly later than the message before it, whatever the rounding of the delay.
+    const at = Math.max(this.#arrivals[way] + 1e-6, time.now + random.next() * delayMaxMs);
+    this.#arrivals[way] = at;
+    const unlessCut = (): void => (this.#cuts === cuts ? arrive() : undefined);
+    // The server works even while the client's process is paused.
+    time.within(way === 'up' ? undefined : this.#options.owner, () => time.after(at - time.now, unlessCut));
+  }
+
+  // ---- the client library
+
+  publish(subject: string, payload: Payload, options: { reply?: string; onNobody?: () => void } = {}): void {
+    const data = Buffer.from(payload);
+    this.#carry('up', () => {
+      if (!this.#bus.route(this, subject, data, options.reply) && options.onNobody !== undefined)
+        this.#carry('down', options.onNobody);
+    });
+  }
+
+  subscribe(subject: string, options: SubscribeOptions = {}) {
+    const interest: Interest = {
+      ...options,
+      connection: this,
+      pattern: subject.split('.'),
+      received: 0,
+      isClosed: false,
+    };
+    this.#interests.add(interest);
+    this.#carry('up', () => this.#bus.interests.add(interest));
+    return {
+      isClosed: () => interest.isClosed,
+      unsubscribe: () => this.#unsubscribe(interest),
+      drain: async () => {
+        this.#carry('up', () => this.#bus.interests.delete(interest));
+        await this.flush().finally(() => this.#unsubscribe(interest));
+      },
+    };
+  }
+
+  #unsubscribe(interest: Interest): void {
+    interest.isClosed = true;
+    this.#carry('up', () => {
+      this.#bus.interests.delete(interest);
+      this.#interests.delete(interest);
+    });
+  }
+
+  async request(subject: string, payload: Payload, { timeout }: { timeout: number }): Promise<Message> {
+    const [answer] = await this.#ask(subject, payload, timeout, 1);
+    if (answer === undefined) throw failure('TimeoutError');
+    return answer;
+  }
+
+  requestMany(subject: string, payload: Payload, { maxWait }: { maxWait: number }): Promise<readonly Message[]> {
+    return this.#ask(subject, payload, maxWait, Number.POSITIVE_INFINITY);
+  }
+
+  #ask(subject: string, payload: Payload, waitMs: number, answersMax: number): Promise<readonly Message[]> {
+    const { promise, resolve, reject } = Promise.withResolvers<readonly Message[]>();
+    const reply = `${this.#options.inbox}.${this.#bus.random.between(0, 2 ** 40)}`;
+    const answers: Message[] = [];
+    const subscription = this.subscribe(reply, {
+      callback: (_error, message) => {
+        if (answers.push(message) === answersMax) resolve(answers);
+      },
+    });
+    const cancel = this.#bus.time.after(waitMs, () => resolve(answers));
+    this.publish(subject, payload, { reply, onNobody: () => reject(failure('NoResponders')) });
+    return promise.finally(() => {
+      cancel();
+      subscription.unsubscribe();
+    });
+  }
+
+  flush(): Promise<void> {
+    if (!this.#isUp) return Promise.reject(failure('ConnectionError'));
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    this.#flushes.add(reject);
+    this.#carry('up', () => this.#carry('down', resolve));
+    return promise.finally(() => this.#flushes.delete(reject));
+  }
+
+  async *status(): AsyncGenerator<{ readonly type: NatsEvents }> {
+    for await (const [status] of on(this.#statuses, 'status')) yield status;
+  }
+
+  async reconnect(): Promise<void> {
+    if (!this.#isUp) return;
+    this.setUp(false);
+    this.setUp(true);
+  }
+
+  async close(): Promise<void> {
+    this.setUp(false);
+    this.#isClosed = true;
+  }
+
+  /** Only the library's own decision to give up would resolve this. */
+  closed(): Promise<void> {
+    return new Promise(() => undefined);
+  }
+
+  isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  isDraining(): boolean {
+    return false;
+  }
+
+  getServer(): string {
+    return this.info.server_name;
+  }
+}

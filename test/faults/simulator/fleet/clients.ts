@@ -1,0 +1,87 @@
+/** Clients of the API, and the record of what was acknowledged to them. */
+import { randomUUID } from 'node:crypto';
+import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
+import { toQuorateError } from '../../../../messaging/errors.js';
+import type { ApiParams, ApiResult } from '../../../../messaging/schemas/api.js';
+import { subjectsOf } from '../../../../messaging/subjects.js';
+import { clusterName, type Site } from './site.js';
+
+export const patienceMs = 120_000;
+const pauseMaxMs = 3_000;
+
+export function clientOf({ bus }: Site, from: string): ApiClient {
+  const connection = bus.connect({ owner: undefined, inbox: subjectsOf(clusterName).inbox('operator', from) }).asNats;
+  return createApiClient({ connection, cluster: clusterName, from, timeoutMs: patienceMs });
+}
+
+export function draftOf(id: string) {
+  return { kind: 'service', id, name: id, spec: { roleAttributes: ['z', 'a'] } } satisfies ApiParams<'model.create'>;
+}
+
+export class Clients {
+  /** Entities that must exist, each with the request id that created it. */
+  acknowledged = new Map<string, string>();
+  /** Entities whose request ids a restore has made the cluster forget. */
+  forgotten = new Set<string>();
+  requests = 0;
+  readonly api: ApiClient;
+  readonly #site: Site;
+  #isWorking = false;
+  #work: Promise<void> = Promise.resolve();
+
+  constructor(site: Site) {
+    this.#site = site;
+    this.api = clientOf(site, 'operator');
+  }
+
+  /** Writes, reads and repeats earlier requests, until `stop`. */
+  start(): void {
+    if (this.#isWorking) return;
+    this.#isWorking = true;
+    this.#work = (async () => {
+      while (this.#isWorking) {
+        await Promise.allSettled([this.write(5_000), this.checkOne(5_000)]);
+        await this.#site.time.sleep(this.#site.random.next() * pauseMaxMs);
+      }
+    })();
+  }
+
+  async stop(): Promise<void> {
+    this.#isWorking = false;
+    await this.#work;
+  }
+
+  async write(timeoutMs = patienceMs): Promise<void> {
+    this.requests += 1;
+    const [id, requestId] = [`s${this.requests}`, randomUUID()];
+    await this.api.request('model.create', draftOf(id), { requestId, timeoutMs });
+    this.acknowledged.set(id, requestId);
+  }
+
+  /** Reads the history in small pages, across all timelines. */
+  async checkHistory(): Promise<void> {
+    const expected = new Set([...this.acknowledged.keys()].filter((id) => !this.forgotten.has(id)));
+    for (let before: number | null | undefined; before !== null; ) {
+      const page: ApiResult<'model.history'> = await this.api.request('model.history', { before, limit: 2 });
+      for (const { entity } of page.changes) expected.delete(entity.id);
+      before = page.next;
+    }
+    if (expected.size > 0) this.#site.violate('history lost', `it lacks ${[...expected].join(', ')}`);
+  }
+
+  /** Reads an acknowledged entity, and sends the request that created it again. Any failure but a wrong answer is ignored. */
+  async checkOne(timeoutMs: number): Promise<void> {
+    const { random, violate } = this.#site;
+    if (this.acknowledged.size === 0) return;
+    const [id, requestId] = random.pick([...this.acknowledged]);
+    this.requests += 1;
+    try {
+      await this.api.request('model.get', { kind: 'service', id }, { timeoutMs });
+      if (!this.forgotten.has(id)) await this.api.request('model.create', draftOf(id), { requestId, timeoutMs });
+    } catch (error) {
+      const { code, message } = toQuorateError(error);
+      if (code === 'not-found') violate('acknowledged write lost', message);
+      if (code === 'already-exists') violate('request id forgotten', message);
+    }
+  }
+}

@@ -1,0 +1,256 @@
+/** Things that happen to a fleet. Each episode begins on a settled fleet, which must settle again afterwards. */
+import { randomUUID } from 'node:crypto';
+import { readdirSync } from 'node:fs';
+import { subjectsOf } from '../../../../messaging/subjects.js';
+import { clientOf, draftOf } from './clients.js';
+import type { Fleet } from './fleet.js';
+import { clusterName } from './site.js';
+
+export type Episode = (fleet: Fleet) => Promise<void>;
+
+/** The first start of all machines, in any order. */
+export const founding: Episode = async (fleet) => {
+  fleet.allow('cluster', 'timeline');
+  for (const machine of fleet.shuffled()) {
+    machine.start();
+    await fleet.wait(0, 2);
+  }
+  if (fleet.site.random.chance(0.2)) await founderReturnsLate(fleet);
+};
+
+/** A founder is away from the moment in which it holds the plan, and returns to find only an emptied member. */
+const founderReturnsLate: Episode = async (fleet) => {
+  const [first, emptied, late] = fleet.members;
+  await fleet.until(() => (late.model?.meta() === undefined ? 'no plan' : undefined), 1);
+  late.setConnected(false);
+  await fleet.clients.write();
+  await fleet.killAll([first, emptied]);
+  emptied.erase();
+  emptied.start();
+  late.setConnected(true);
+  await fleet.clients.checkOne(10_000);
+};
+
+const faults: Episode = async (fleet) => {
+  const { random } = fleet.site;
+  fleet.clients.start();
+  for (let count = random.between(1, 5); count > 0; count -= 1) {
+    const [machine, router] = [random.pick(fleet.members), random.pick(fleet.routers)];
+    await random.pick<() => unknown>([
+      () => machine.kill(),
+      () => fleet.killAll().then(() => fleet.startAll()),
+      () => machine.pause(random.between(100, 8_000)),
+      () => machine.setConnected(false),
+      () => router.setConnected(false),
+      () => router.stop(),
+      () => fleet.startAll(),
+    ])();
+    await fleet.wait(0, 4);
+  }
+};
+
+const emptiedMember: Episode = async (fleet) => {
+  const [machine] = fleet.shuffled();
+  fleet.clients.start();
+  await machine.kill();
+  machine.erase();
+  await fleet.wait(0, 3);
+};
+
+/** A member goes back to before writes that only one other member holds, and that one is away. */
+const memberFromCopy: Episode = async (fleet) => {
+  const [holder, copied, behind] = fleet.shuffled();
+  await copied.kill();
+  copied.copy();
+  await fleet.settle();
+  await behind.kill();
+  await fleet.wait(1, 2);
+  for (let count = 0; count < 5; count += 1) await fleet.clients.write();
+  await fleet.killAll();
+  copied.restoreCopy(fleet.site.random.chance(0.7));
+  fleet.startAll([copied, behind]);
+  fleet.clients.start();
+  await fleet.wait(5, 10);
+  holder.start();
+};
+
+const clusterFromCopies: Episode = async (fleet) => {
+  const { clients, site } = fleet;
+  await fleet.killAll();
+  for (const machine of fleet.members) machine.copy();
+  const kept = new Map(clients.acknowledged);
+  await fleet.settle();
+  await fleet.killAll();
+  for (const machine of fleet.members) machine.restoreCopy(site.random.chance(0.5));
+  clients.acknowledged = kept;
+  fleet.allow('timeline');
+  fleet.startAll();
+  await fleet.wait(10, 20);
+  // A second loss within a day is left to an operator.
+  if (!isAlarmed(fleet, 'routers-not-following')) return;
+  await fleet.run({ workflow: 'adopt' });
+};
+
+const isAlarmed = ({ members }: Fleet, alarm: string): boolean =>
+  members.some(({ facts }) => facts?.status.alarms.some(({ code }) => code === alarm));
+
+const volumesNotMounted: Episode = async (fleet) => {
+  await fleet.killAll();
+  for (const machine of fleet.members) machine.unmount();
+  fleet.startAll();
+  await fleet.wait(8, 20);
+  await fleet.killAll();
+  for (const machine of fleet.members) machine.mount();
+};
+
+/** Blank machines with the founders' command have heard the cluster, which is then silent for a while. */
+const sparesWait: Episode = async (fleet) => {
+  // A router would be a sign of its own.
+  await Promise.all(fleet.routers.map((router) => router.stop()));
+  fleet.startAll(fleet.spares);
+  await fleet.wait(2, 3);
+  await fleet.killAll();
+  await fleet.wait(8, 15);
+  await fleet.killAll(fleet.spares);
+};
+
+/** An operator begins another cluster on one machine, which even reaches a higher epoch. Then the first one returns. */
+const impostor: Episode = async (fleet) => {
+  const [machine] = fleet.shuffled();
+  await fleet.until(() => (machine.facts?.status.backup?.last ? undefined : 'no backup was written'));
+  await fleet.killAll();
+  const backups = readdirSync(machine.backupDirectory).filter((name) => !name.startsWith('.'));
+  machine.unmount();
+  fleet.allow('cluster', 'timeline', 'timeline');
+  machine.start({ bootstrap: true });
+  await fleet.wait(1, 8);
+  await fleet.run({ workflow: 'rollback' });
+  await fleet.clients.api.request('model.create', draftOf('foreign'));
+  await fleet.wait(20, 30);
+  if (!isAlarmed(fleet, 'routers-not-following')) fleet.site.violate('status silent', 'no alarm names the routers');
+  const left = readdirSync(machine.backupDirectory);
+  const gone = backups.find((name) => !left.includes(name));
+  if (gone !== undefined) fleet.site.violate('backup deleted', `${gone} of the first cluster is gone`);
+  await machine.kill();
+  machine.mount();
+};
+
+/** All data is lost, and an operator begins anew and adopts the routers. */
+const beginAnew: Episode = async (fleet) => {
+  const { clients } = fleet;
+  await fleet.killAll();
+  for (const machine of fleet.members) machine.erase();
+  fleet.startAll();
+  await fleet.wait(7, 10);
+  fleet.allow('cluster', 'timeline');
+  await Promise.all(fleet.members.map(({ id }) => clients.api.request('cluster.bootstrap', {}, { node: id })));
+  await fleet.wait(15, 20);
+  clients.acknowledged.clear();
+  fleet.allow('timeline');
+  await fleet.run({ workflow: 'adopt' });
+};
+
+/** One router claims changes that never were, or other contents. */
+const faultyRouter: Episode = async (fleet) => {
+  const { random, bus } = fleet.site;
+  const held = fleet.routers[0]?.position;
+  if (held === null || held === undefined) return;
+  const position = { ...held, index: held.index + random.pick([0, 1, 1_000]) };
+  const heartbeat = {
+    v: 1,
+    router: 'faulty',
+    incarnation: 1,
+    position,
+    endpoints: null,
+    controller: 'n1',
+    protocolVersion: 1,
+    version: '1',
+    counters: {},
+    report: { position, entitiesSha256: '0'.repeat(64) },
+  };
+  // Together with copied directories, one router is evidence enough.
+  if (fleet.members.filter(({ facts }) => facts?.status.copied).length > 1) fleet.allow('timeline');
+  const connection = bus.connect({ owner: undefined, inbox: 'faulty' });
+  const subject = subjectsOf(clusterName).routerRequest('faulty', 'heartbeat');
+  for (let count = 0; count < 10; count += 1) {
+    connection.publish(subject, JSON.stringify(heartbeat));
+    await fleet.wait(1, 2);
+  }
+  connection.publish(subject, JSON.stringify({ ...heartbeat, leaving: true }));
+};
+
+const restore: Episode = async (fleet) => {
+  const { clients } = fleet;
+  const [{ id: node }] = fleet.shuffled();
+  const name = `${randomUUID()}.snapshot`;
+  const { sha256, sizeBytes } = await clients.api.request('snapshot.create', { name }, { node });
+  const kept = new Map(clients.acknowledged);
+  await fleet.settle();
+  await clients.api.request('restore.take', { name }, { node });
+  await fleet.until(async () => {
+    const { state } = await clients.api.request('restore.stage', { sha256, sizeBytes });
+    return state === 'ready' ? undefined : `the file is ${state}`;
+  });
+  clients.acknowledged = kept;
+  clients.forgotten = new Set(kept.keys());
+  fleet.allow('timeline');
+  await fleet.run({ workflow: 'restore', sha256, sizeBytes, name });
+};
+
+/** To a standalone controller and back, under writes. The other machines join again under their removed ids. */
+const migration: Episode = async (fleet) => {
+  const [stays, ...others] = fleet.shuffled();
+  fleet.clients.start();
+  fleet.allow('timeline', 'timeline');
+  await fleet.run({ workflow: 'rollback', node: stays.id });
+  await fleet.killAll(others);
+  await fleet.run({ workflow: 'migrate' });
+  for (const machine of others) {
+    machine.erase();
+    machine.start();
+    await fleet.run({ workflow: 'join', node: machine.id });
+  }
+  await fleet.clients.checkHistory();
+};
+
+/** Two different writes under one request id, at the same moment. */
+const sameRequestId: Episode = async ({ site, clients }) => {
+  const requestId = randomUUID();
+  const write = async (from: string): Promise<void> => {
+    const id = `${from}-${requestId}`;
+    await clientOf(site, from).request('model.create', draftOf(id), { requestId });
+    clients.acknowledged.set(id, requestId);
+  };
+  await Promise.allSettled([write('ann'), write('bob')]);
+};
+
+/** An undo races with an update of the same entity, beside a request with a similar id. */
+const undo: Episode = async ({ site, clients }) => {
+  const { api } = clients;
+  const name = `create-${clients.requests}`;
+  const [similar, id] = [`${name}-web`, `${name}-web-2`];
+  for (const each of [similar, id]) await api.request('model.create', draftOf(each), { requestId: each });
+  clients.acknowledged.set(similar, similar);
+  const update = async (): Promise<void> => {
+    await site.time.sleep(site.random.next() * 4);
+    await clientOf(site, 'bob').request('model.update', { kind: 'service', id, patch: { tags: { owner: 'bob' } } });
+    clients.acknowledged.set(id, id);
+  };
+  await Promise.allSettled([api.request('model.undo', { change: id }), update()]);
+};
+
+export const episodes: Readonly<Record<string, Episode>> = {
+  faults,
+  'emptied member': emptiedMember,
+  'member from a copy': memberFromCopy,
+  'cluster from copies': clusterFromCopies,
+  'volumes not mounted': volumesNotMounted,
+  'spare machines': sparesWait,
+  'another cluster': impostor,
+  'new cluster and adoption': beginAnew,
+  'faulty router': faultyRouter,
+  restore,
+  migration,
+  'same request id': sameRequestId,
+  undo,
+};

@@ -1,0 +1,128 @@
+/** Three controllers, their routers and their clients, with the checks that hold throughout a schedule. */
+import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
+import { toQuorateError } from '../../../../messaging/errors.js';
+import type { ApiParams } from '../../../../messaging/schemas/api.js';
+import { Clients, patienceMs } from './clients.js';
+import { Machine } from './machine.js';
+import { SimulatedRouter } from './router.js';
+import type { Site } from './site.js';
+
+/** What only an operator, or a real loss of history, may bring about. */
+export type Change = 'cluster' | 'timeline';
+
+const lookEveryMs = 250;
+const everything = { limit: Number.MAX_SAFE_INTEGER };
+
+export class Fleet {
+  readonly site: Site;
+  readonly members: readonly [Machine, Machine, Machine];
+  readonly spares: readonly Machine[];
+  readonly routers: readonly SimulatedRouter[];
+  readonly clients: Clients;
+  readonly #seen: Readonly<Record<Change, Set<string>>> = { cluster: new Set(), timeline: new Set() };
+  readonly #allowed: Record<Change, number> = { cluster: 0, timeline: 0 };
+
+  constructor(site: Site) {
+    this.site = site;
+    this.members = [new Machine(site, 'n1'), new Machine(site, 'n2'), new Machine(site, 'n3')];
+    this.spares = ['x1', 'x2', 'x3'].map((id) => new Machine(site, id));
+    this.clients = new Clients(site);
+    const mustKeep = (id: string): boolean => this.clients.acknowledged.has(id);
+    this.routers = Array.from(
+      { length: site.random.between(1, 3) },
+      (_, place) => new SimulatedRouter(site, `r${place + 1}`, mustKeep),
+    );
+  }
+
+  /** Lets one more of each appear. A new cluster has a timeline of its own. */
+  allow(...changes: readonly Change[]): void {
+    for (const change of changes) this.#allowed[change] += 1;
+  }
+
+  /** Checks for ever that no cluster or timeline begins on a guess. */
+  async watch(): Promise<never> {
+    for (;;) {
+      for (const { id, model } of [...this.members, ...this.spares]) {
+        const meta = model?.meta();
+        if (meta === undefined) continue;
+        this.#note('cluster', meta.clusterId, id);
+        this.#note('timeline', meta.position.timeline.id, id);
+      }
+      await this.site.time.sleep(lookEveryMs);
+    }
+  }
+
+  #note(change: Change, id: string, machine: string): void {
+    if (this.#seen[change].add(id).size > this.#allowed[change])
+      this.site.violate(`${change} begun on a guess`, `${machine} is in the ${change} ${id}`);
+  }
+
+  /** The members in random order. */
+  shuffled(): readonly [Machine, Machine, Machine] {
+    return this.site.random.shuffle(this.members) as [Machine, Machine, Machine];
+  }
+
+  async killAll(machines: readonly Machine[] = this.members): Promise<void> {
+    await Promise.all(machines.map((each) => each.kill()));
+  }
+
+  startAll(machines: readonly Machine[] = this.members): void {
+    for (const each of machines) each.start();
+  }
+
+  wait(secondsMin: number, secondsMax: number): Promise<void> {
+    return this.site.time.sleep(this.site.random.between(secondsMin * 1_000, secondsMax * 1_000));
+  }
+
+  /** @param problem describes what is still missing; undefined if nothing is */
+  async until(problem: () => string | undefined | Promise<string | undefined>, everyMs = lookEveryMs): Promise<void> {
+    const { time } = this.site;
+    const deadline = time.now + patienceMs;
+    for (let found = await problem(); found !== undefined; found = await problem()) {
+      if (time.now > deadline) throw new Error(found);
+      await time.sleep(everyMs);
+    }
+  }
+
+  /** Runs a workflow as soon as its checks pass. */
+  async run(parameters: ApiParams<'operation.start'>): Promise<void> {
+    const { api } = this.clients;
+    let id = '';
+    await this.until(async () => {
+      try {
+        ({ id } = await api.request('operation.start', parameters));
+        return undefined;
+      } catch (error) {
+        return `${parameters.workflow}: ${toQuorateError(error).message}`;
+      }
+    }, 1_000);
+    await this.until(async () => {
+      const { state, error } = await api.request('operation.get', { id });
+      if (state === 'failed') throw new Error(`${parameters.workflow} failed: ${error?.message}`);
+      return state === 'done' ? undefined : `${parameters.workflow} is ${state}`;
+    });
+  }
+
+  /** Ends all faults, and waits until every member and router holds every acknowledged write, and the cluster is healthy. */
+  async settle(): Promise<void> {
+    await this.clients.stop();
+    for (const each of [...this.members, ...this.routers]) each.setConnected(true);
+    this.startAll();
+    await Promise.all(this.routers.map((router) => router.start()));
+    await this.clients.write();
+    await this.until(() => this.#difference());
+    await this.clients.checkOne(patienceMs);
+  }
+
+  #difference(): string | undefined {
+    const hashes = new Map<string, string | undefined>(this.routers.map(({ id, hash }) => [id, hash]));
+    for (const { id, model, facts } of this.members) {
+      const missing = [...this.clients.acknowledged.keys()].find((key) => model?.get('service', key) === undefined);
+      if (missing !== undefined) return `${id} lacks ${missing}`;
+      if (facts?.status.alarms.some(({ code }) => code === 'past-lost')) return `${id} may not vote`;
+      hashes.set(id, entitiesSha256(model?.list('service', everything) ?? []));
+    }
+    const shown = [...hashes].map(([id, hash]) => `${id} ${hash?.slice(0, 6)}`).join(', ');
+    return new Set(hashes.values()).size === 1 ? undefined : `the models differ: ${shown}`;
+  }
+}

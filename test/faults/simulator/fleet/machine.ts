@@ -1,0 +1,203 @@
+/** A machine that runs a whole controller on real files: API, founding, router service, workflows and backups. */
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { toQuorateError } from '../../../../messaging/errors.js';
+import { subjectsOf } from '../../../../messaging/subjects.js';
+import { systemClock } from '../../../../node/cluster/clock.js';
+import type { ControllerConfig } from '../../../../node/server/config.js';
+import type { ControllerOptions } from '../../../../node/server/context/index.js';
+import { Controller } from '../../../../node/server/controller/index.js';
+import { createLog } from '../../../../node/server/log/index.js';
+import { LogLevels } from '../../../../node/server/log/levels.js';
+import { connectionNames } from '../../../../node/server/observe/index.js';
+import { decideBeginning } from '../../../../node/server/start/decide-beginning.js';
+import { type BackupFolder, type DirectoryStorage, lockDirectory, openStorage } from '../../../../node/storage/index.js';
+import { folderJobs } from '../../../../node/storage/snapshots/folder-jobs.js';
+import { perform } from '../../../../node/storage/snapshots/jobs.js';
+import { prepareAtOnce } from '../../../support/hash-at-once.js';
+import type { BusConnection } from './bus.js';
+import { clusterName, type Site } from './site.js';
+import { SimulatedProcess } from './virtual-time.js';
+
+interface Life {
+  readonly process: SimulatedProcess;
+  readonly controller: Controller;
+  readonly storage: DirectoryStorage;
+  readonly connections: readonly BusConnection[];
+  readonly started: Promise<unknown>;
+}
+
+/** Time that a job on whole files takes. */
+const jobMs = 5;
+
+export class Machine {
+  readonly id: string;
+  readonly dataDirectory: string;
+  readonly backupDirectory: string;
+  readonly #site: Site;
+  #life: Life | undefined;
+  #isConnected = true;
+
+  constructor(site: Site, id: string) {
+    this.#site = site;
+    this.id = id;
+    this.dataDirectory = join(site.directory, id, 'data');
+    this.backupDirectory = join(site.directory, id, 'backups');
+  }
+
+  get isRunning(): boolean {
+    return this.#life !== undefined;
+  }
+
+  get model(): DirectoryStorage['model'] | undefined {
+    return this.#life?.storage.model;
+  }
+
+  get facts(): ReturnType<Controller['facts']> | undefined {
+    return this.#life?.controller.facts();
+  }
+
+  /** Has no effect on a running machine. By default, the controller is one of three founders. */
+  start(settings: Partial<ControllerConfig> = { bootstrapExpect: 3 }): void {
+    if (this.#life !== undefined) return;
+    const process = new SimulatedProcess((error) => this.#life?.controller.failed(error));
+    this.#life = this.#site.time.within(process, () => this.#begin(process, this.#configOf(settings)));
+    this.setConnected(this.#isConnected);
+  }
+
+  /** To all others, this is a crash: the controller is cut off first. Loss of power is left to the simulator of members. */
+  async kill(): Promise<void> {
+    const life = this.#life;
+    if (life === undefined) return;
+    this.#life = undefined;
+    for (const connection of life.connections) await connection.close();
+    await life.started;
+    await this.#site.time.within(life.process, () => life.controller.stop());
+    life.process.isAlive = false;
+    life.storage.close();
+  }
+
+  /** Frees the files at the end of a schedule. */
+  abandon(): void {
+    this.#life?.storage.close();
+  }
+
+  pause(durationMs: number): void {
+    if (this.#life !== undefined) this.#life.process.pausedUntil = this.#site.time.now + durationMs;
+  }
+
+  setConnected(isConnected: boolean): void {
+    this.#isConnected = isConnected;
+    for (const connection of this.#life?.connections ?? []) connection.setUp(isConnected);
+  }
+
+  // ---- what operators do to the data directory of a stopped controller
+
+  erase(): void {
+    rmSync(this.dataDirectory, { recursive: true, force: true });
+  }
+
+  unmount(): void {
+    renameSync(this.dataDirectory, this.#aside);
+  }
+
+  mount(): void {
+    this.erase();
+    renameSync(this.#aside, this.dataDirectory);
+  }
+
+  copy(): void {
+    cpSync(this.dataDirectory, this.#aside, { recursive: true });
+  }
+
+  /** `inPlace`: writes over the present files, which keeps their inodes. */
+  restoreCopy(inPlace: boolean): void {
+    if (!inPlace) {
+      this.erase();
+      cpSync(this.#aside, this.dataDirectory, { recursive: true });
+    } else
+      for (const file of readdirSync(this.#aside, { withFileTypes: true }).filter((each) => each.isFile()))
+        writeFileSync(join(this.dataDirectory, file.name), readFileSync(join(this.#aside, file.name)));
+    rmSync(this.#aside, { recursive: true });
+  }
+
+  get #aside(): string {
+    return `${this.dataDirectory}-aside`;
+  }
+
+  #configOf(settings: Partial<ControllerConfig>): ControllerConfig {
+    return {
+      cluster: clusterName,
+      nodeId: this.id,
+      name: this.id,
+      dataDirectory: this.dataDirectory,
+      nats: { servers: ['nats://localhost'] },
+      advertise: ['nats://localhost'],
+      bootstrap: false,
+      restoreFrom: null,
+      logLevel: 'info',
+      timing: { tickMs: 100, heartbeatTicks: 2, electionTimeoutTicks: 8 },
+      backup: { directory: this.backupDirectory, everyMs: 10_000, keep: 2 },
+      ...settings,
+    };
+  }
+
+  #begin(process: SimulatedProcess, config: ControllerConfig): Life {
+    const { time, bus, trace, violate } = this.#site;
+    mkdirSync(this.dataDirectory, { recursive: true });
+    const lock = lockDirectory(this.dataDirectory);
+    const { how, ignored } = decideBeginning(config);
+    const storage = openStorage({
+      directory: this.dataDirectory,
+      lock,
+      clusterName,
+      nodeId: this.id,
+      softwareVersion: 'simulated',
+      now: systemClock.now,
+      background: {
+        runJob: (job) => time.sleep(jobMs).then(() => perform(job)),
+        prepareHash: async (model) => prepareAtOnce(model),
+      },
+    });
+    const inbox = subjectsOf(clusterName).inbox('controller', this.id);
+    const connect = (noEcho: boolean) => bus.connect({ owner: process, inbox, noEcho });
+    const [control, bulk, service] = [connect(true), connect(false), connect(false)];
+    const write = (line: string): void => trace?.(`${this.id} ${line.trim()}`);
+    const log = createLog({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });
+    const onFatal = (error: unknown): void => {
+      if (this.#life?.process === process) violate('controller ends', `${this.id}: ${toQuorateError(error).message}`);
+    };
+    const connections = { control: control.asNats, bulk: bulk.asNats, service: service.asNats };
+    const controller = new Controller({
+      config,
+      version: 'simulated',
+      storage,
+      openBackupFolder,
+      connections,
+      clock: systemClock,
+      log,
+      logLevels: new LogLevels(log, systemClock),
+      ignoredSettings: ignored,
+      removed: how === 'removed',
+      httpAddress: null,
+      onFatal,
+    });
+    for (const name of connectionNames)
+      void (async () => {
+        for await (const { type } of connections[name].status()) {
+          if (this.#life?.process !== process) return;
+          if (type === 'reconnect') controller.connectionRestored(name);
+          else controller.connectionLost(name);
+        }
+      })();
+    const started = controller.start(how).catch(onFatal);
+    return { process, controller, storage, connections: [control, bulk, service], started };
+  }
+}
+
+/** Runs the jobs of the folder in this process. */
+const openBackupFolder: ControllerOptions['openBackupFolder'] = (directory) => {
+  const run = async (job: keyof typeof folderJobs, ...given: readonly unknown[]) =>
+    (folderJobs[job] as (...given: readonly unknown[]) => unknown)(directory, ...given);
+  return { directory, run: run as BackupFolder['run'], close: () => undefined };
+};

@@ -1,0 +1,77 @@
+/** A real router client, with a program that checks the promises to routers at every change. */
+import { join } from 'node:path';
+import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
+import { comparable, formatPosition, type Position } from '../../../../messaging/position.js';
+import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
+import type { RouterChange } from '../../../../messaging/router/model-view.js';
+import type { BusConnection } from './bus.js';
+import { clusterName, type Site } from './site.js';
+import { SimulatedProcess } from './virtual-time.js';
+
+export class SimulatedRouter {
+  readonly id: string;
+  readonly #site: Site;
+  readonly #mustKeep: (id: string) => boolean;
+  #client: RouterClient | undefined;
+  #connection: BusConnection | undefined;
+  #last: Position | undefined;
+
+  /** @param mustKeep whether an entity was acknowledged, and no operator has given it up */
+  constructor(site: Site, id: string, mustKeep: (id: string) => boolean) {
+    this.#site = site;
+    this.id = id;
+    this.#mustKeep = mustKeep;
+  }
+
+  /** Undefined unless the router is live. */
+  get hash(): string | undefined {
+    return this.#client?.phase === 'live' ? entitiesSha256(this.#client.model.list('service')) : undefined;
+  }
+
+  get position(): Position | null {
+    return this.#client?.model.position ?? null;
+  }
+
+  async start(): Promise<void> {
+    if (this.#client !== undefined) return;
+    const { time, bus, directory, trace, violate } = this.#site;
+    const owner = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
+    const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '' }) => {
+      this.#connection = bus.connect({ owner, inbox });
+      return this.#connection.asNats;
+    };
+    this.#client = await time.within(owner, () =>
+      connectRouterWith(open, {
+        cluster: clusterName,
+        id: this.id,
+        servers: ['nats://localhost'],
+        dataDirectory: join(directory, this.id),
+        log: (level, message) => trace?.(`${this.id} ${level} ${message}`),
+      }),
+    );
+    this.#last = undefined;
+    this.#client.on('change', (change) => this.#check(change));
+  }
+
+  async stop(): Promise<void> {
+    await this.#client?.close();
+    this.#client = undefined;
+  }
+
+  setConnected(isConnected: boolean): void {
+    this.#connection?.setUp(isConnected);
+  }
+
+  #check({ type, entity, position, source }: RouterChange): void {
+    const { violate } = this.#site;
+    if (type === 'deleted' && this.#mustKeep(entity.id))
+      violate('router drops an entity', `${this.id} dropped ${entity.id} at ${formatPosition(position)}`);
+    const last = this.#last;
+    if (source !== 'model' && last !== undefined && comparable(last, position) && position.index <= last.index)
+      violate('router applies a change twice', `${this.id}: ${formatPosition(position)} after ${formatPosition(last)}`);
+    this.#last = position;
+    // A careless program, whose mistake must not change the client's model.
+    const attributes = entity.spec['roleAttributes'];
+    if (Array.isArray(attributes) && !Object.isFrozen(attributes)) attributes.sort();
+  }
+}

@@ -1,0 +1,96 @@
+/** The program accepts every command line and config file in the documents. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { parse } from 'yaml';
+import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
+import { allSettings } from '../../../console/cli/commands/help/help.js';
+import { commands, root } from '../../../console/cli/commands/index.js';
+import { parseLine } from '../../../console/cli/commands/parse.js';
+import { loadConfigFile } from '../../../console/cli/config/file.js';
+import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
+import type { SettingTable } from '../../../console/cli/config/setting.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { documents } from './links.js';
+
+interface Typed {
+  readonly where: string;
+  readonly line: string;
+}
+
+/** Lines that begin with `quorate` in blocks of code, without what the shell does with them. */
+function linesIn({ name, text }: { readonly name: string; readonly text: string }): readonly Typed[] {
+  const blocks = [...text.matchAll(/^```(?:sh|text)\n([\s\S]*?)^```/gm)].map(([, block = '']) => block);
+  return blocks
+    .join('\n')
+    .replaceAll('\\\n', ' ')
+    .split('\n')
+    .flatMap((each) => each.split(/; |&& |\|\| /))
+    .map((each) => each.trim().replace(/^sudo /, ''))
+    .filter((each) => each.startsWith('quorate '))
+    .map((each) => ({ where: name, line: each.replace(/\s+(#|\||2?>|&|<).*$/, '') }));
+}
+
+/** As a shell splits it; quotes are taken away. */
+function wordsOf(line: string): readonly string[] {
+  return [...line.matchAll(/(?:'[^']*'|"[^"]*"|[^\s'"])+/g)].map(([word]) => word.replace(/['"]/g, ''));
+}
+
+/** The refusal of these settings, or null. Missing settings are allowed, because they may come from elsewhere. */
+function refusalOf(settings: SettingTable, sources: Sources): string | null {
+  const given = Object.fromEntries(
+    Object.entries(settings).filter(
+      ([, { flag, key }]) =>
+        (flag !== undefined && sources.flags[flag] !== undefined) ||
+        (key !== undefined && sources.file?.get(key) !== undefined),
+    ),
+  );
+  try {
+    resolveSettings(given, sources);
+    return null;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+function refusalOfLine(line: string): string | null {
+  try {
+    const { command, flags } = parseLine(wordsOf(line).slice(1), root, commands);
+    return refusalOf(command.settings, { flags, env: {}, file: null });
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+test('the look for what is not taken finds it', (t) => {
+  t.is(refusalOfLine('quorate members join ctrl4 --dry-run'), null);
+  t.regex(refusalOfLine('quorate members jion ctrl4') ?? '', /jion/);
+  t.regex(refusalOfLine('quorate status --no-such-flag') ?? '', /no-such-flag/);
+  t.regex(refusalOfLine('quorate node --http nowhere:at:all') ?? '', /--http/);
+});
+
+test('every command line of the documents is one', (t) => {
+  const lines = documents().flatMap(linesIn);
+  t.true(lines.length > 50, `${lines.length} lines`);
+  for (const { where, line } of lines) t.is(refusalOfLine(line), null, `${where}: ${line}`);
+});
+
+test('every config file of the documents is read, and all that stands in it is taken', (t) => {
+  const keys = new Set(commands.flatMap(allSettings).flatMap(({ key }) => (key === undefined ? [] : [key])));
+  const blocks = documents().flatMap(({ name, text }) =>
+    [...text.matchAll(/^```yaml\n([\s\S]*?)^```/gm)].map(([, block = '']) => ({ name, block })),
+  );
+  const ours = blocks.filter(({ block }) => {
+    const top = Object.keys(parse(block) as object);
+    return ['cluster', 'nats', 'node', 'router'].some((key) => top.includes(key));
+  });
+  t.true(ours.length >= 2);
+  for (const { name, block } of ours) {
+    const file = path.join(temporaryDirectory('config'), 'quorate.yaml');
+    writeFileSync(file, block);
+    t.notThrows(() => {
+      const read = loadConfigFile(file, keys);
+      t.is(refusalOf(nodeCommand.settings, { flags: {}, env: {}, file: read }), null, name);
+    }, name);
+  }
+});

@@ -1,0 +1,35 @@
+/**
+ * Writes the parts of docs/ that are made from the code: whatever stands between `<!-- made from the code: NAME -->` and
+ * `<!-- end -->`. `fresh.test.ts` fails while one is stale.
+ */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { checkoutRoot } from '../../support/checkout.js';
+import { protocolParts } from './protocol-parts.js';
+import { referenceParts } from './reference-parts.js';
+
+export const parts: Readonly<Record<string, () => string>> = { ...protocolParts, ...referenceParts };
+
+/** The document with its marked parts made anew. */
+export function refreshed(document: string): string {
+  return document.replace(/(<!-- made from the code: ([^>]+) -->)\n[\s\S]*?<!-- end -->/g, (_whole, begin, name) => {
+    const make = parts[name];
+    if (make === undefined) throw new Error(`no part of a document is called ${name}`);
+    return `${begin}\n${make()}\n<!-- end -->`;
+  });
+}
+
+export function madeDocuments() {
+  return readdirSync(path.join(checkoutRoot, 'docs'))
+    .filter((file) => file.endsWith('.md'))
+    .map((file) => ({ name: `docs/${file}`, written: readFileSync(path.join(checkoutRoot, 'docs', file), 'utf8') }))
+    .filter(({ written }) => written.includes('<!-- end -->'))
+    .map((each) => ({ ...each, wanted: refreshed(each.written) }));
+}
+
+/** Writes the stale documents, and returns their names. */
+export function writeDocuments(): readonly string[] {
+  const stale = madeDocuments().filter(({ written, wanted }) => written !== wanted);
+  for (const { name, wanted } of stale) writeFileSync(path.join(checkoutRoot, name), wanted);
+  return stale.map(({ name }) => name);
+}

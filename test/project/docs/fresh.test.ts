@@ -1,0 +1,48 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+
+import { checkoutRoot } from '../../support/checkout.js';
+import { madeDocuments, parts, refreshed } from './documents.js';
+import { examplesIn } from './examples.js';
+import { schemaNamed } from './protocol-parts.js';
+
+const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'protocol.md'), 'utf8');
+
+const made = madeDocuments();
+
+for (const { name, written, wanted } of made) {
+  test(`${name} says what the code says`, (t) => {
+    t.is(written, wanted, 'stale: run `npm run docs`');
+  });
+}
+
+test('every part that can be made is in a document, and only such', (t) => {
+  const all = made.map(({ written }) => written).join();
+  for (const name of Object.keys(parts)) t.true(all.includes(`<!-- made from the code: ${name} -->`), name);
+  t.throws(() => refreshed('<!-- made from the code: nothing -->\n<!-- end -->'), { message: /nothing/ });
+});
+
+test('each example of the protocol is there, and is what its schema accepts', (t) => {
+  const examples = examplesIn(protocol);
+  t.is(examples.length, 3);
+  for (const { schema, what, text } of examples) {
+    if (text === undefined) {
+      t.fail(`${schema} ${what} is missing: run \`npm run docs -- --examples\``);
+      continue;
+    }
+    const known = schemaNamed(schema);
+    if (known === undefined) {
+      t.fail(`there is no schema ${schema}`);
+      continue;
+    }
+    const parsed = known.safeParse(JSON.parse(text));
+    t.true(parsed.success, `${schema} ${what}: ${parsed.error?.message}`);
+  }
+});
+
+test('a comment describes its own field, and not a nested one of the same name', (t) => {
+  const rows = parts['outputs']?.().split('\n') ?? [];
+  t.true(rows.includes('| `node` | string | The survivor that continues the cluster. |'));
+  t.true(rows.includes('| `survivors[].node` | string |'));
+});

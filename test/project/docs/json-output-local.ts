@@ -1,0 +1,346 @@
+/**
+ * Schemas of the `--json` output of commands about files, credentials and a single controller. `json-output.ts` holds those about
+ * the cluster.
+ */
+import * as z from 'zod';
+import { contextSchema } from '../../../console/cli/config/contexts.js';
+import { positionSchema, timelineSchema } from '../../../messaging/position.js';
+import { snapshotViewSchema } from '../../../messaging/schemas/api.js';
+import { eventSchema } from '../../../messaging/schemas/events.js';
+import { entitySchema } from '../../../messaging/schemas/model.js';
+import { findingSchema } from '../../../messaging/schemas/operations.js';
+import { nodeStatusSchema, silentMemberSchema } from '../../../messaging/schemas/status.js';
+
+const remarkSchema = z.object({ kind: z.string(), name: z.string(), why: z.string() });
+const countsSchema = z.record(z.string(), z.number());
+
+export const demoSchema = z.union([
+  z.object({
+    type: z.literal('ready'),
+    nats: z.string(),
+    cluster: z.string(),
+    dataDirectory: z.string(),
+    configFile: z.string(),
+    /** Process ids by the name of each process. */
+    pids: z.record(z.string(), z.int()),
+  }),
+  z.object({
+    type: z.literal('status'),
+    at: z.number(),
+    health: z.looseObject({ level: z.string(), sentence: z.string() }),
+    /** Null if no controller could be asked. */
+    routers: z.object({ known: z.int(), online: z.int(), inSync: z.int() }).nullable(),
+    controllers: z.array(nodeStatusSchema),
+  }),
+  z.object({ type: z.literal('event'), event: eventSchema }),
+]);
+
+export const demoStoppedSchema = z.object({
+  /** Number of processes that were ended. */
+  stopped: z.int(),
+  dataDirectory: z.string(),
+});
+
+export const exportSchema = z.object({
+  format: z.string(),
+  formatVersion: z.int(),
+  cluster: z.string(),
+  clusterId: z.string().nullable(),
+  position: positionSchema,
+  /** ISO 8601. */
+  exportedAt: z.string(),
+  softwareVersion: z.string(),
+  counts: countsSchema,
+  /** Hash of the entities, which reveals a file that was cut or changed. */
+  entitiesSha256: z.string(),
+  entities: z.array(entitySchema),
+});
+
+export const exportedSchema = exportSchema
+  .pick({ position: true, counts: true, entitiesSha256: true })
+  .extend({ file: z.string() });
+
+export const importSchema = z.object({
+  /** Kind of file, in words. */
+  source: z.string(),
+  /** Number of entities to create, by kind. */
+  create: countsSchema,
+  /** Number of entities that the model already holds unchanged, by kind. */
+  there: countsSchema,
+  leftOut: z.array(remarkSchema),
+  /** Entities that were imported with changes. */
+  changed: z.array(remarkSchema),
+  notes: z.array(z.string()),
+  /** Present without `--dry-run`, as are the following fields. */
+  imported: z.int().optional(),
+  existed: z.int().optional(),
+  refused: z.array(remarkSchema).optional(),
+  /** Whether every imported entity was read back from the model unchanged. */
+  verified: z.boolean().optional(),
+  position: positionSchema.optional(),
+  /** Duration of the requests, in milliseconds. */
+  tookMs: z.int().optional(),
+});
+
+export const snapshotsSchema = z.object({
+  /** Newest first. */
+  snapshots: z.array(snapshotViewSchema.extend({ node: z.string() })),
+  /** Controllers that could not be asked. */
+  silent: z.array(z.object({ node: z.string(), reason: z.string() })),
+});
+
+export const snapshotFileSchema = z.object({
+  path: z.string(),
+  sizeBytes: z.int(),
+  sha256: z.string(),
+  manifest: z.looseObject({
+    formatVersion: z.int(),
+    schemaVersion: z.int(),
+    softwareVersion: z.string(),
+    clusterName: z.string(),
+    createdAt: z.number(),
+    createdBy: z.string(),
+    origin: z.string(),
+    meta: z.looseObject({
+      clusterId: z.string(),
+      position: positionSchema,
+      /** Timeline with which the log began. */
+      logTimeline: timelineSchema,
+      term: z.int(),
+      configuration: z.looseObject({ voters: z.array(z.string()), learners: z.array(z.string()) }),
+    }),
+    countByKind: countsSchema,
+    contentSha256: z.string(),
+  }),
+});
+
+export const verifiedSnapshotSchema = snapshotViewSchema.omit({ name: true, problem: true }).extend({
+  /** The controller that holds the snapshot; null for a local file. */
+  node: z.string().nullable(),
+  sha256: z.string(),
+});
+
+export const contextAddedSchema = z.object({
+  name: z.string(),
+  /** Whether the context is in use. */
+  current: z.boolean(),
+  context: contextSchema,
+});
+export const contextUsedSchema = z.object({ current: z.string() });
+export const contextRemovedSchema = z.object({ removed: z.string(), current: z.string().nullable() });
+
+export const logLevelSchema = z.object({
+  node: z.string(),
+  level: z.string(),
+  /** When the level returns to its start value; null: never by itself. */
+  until: z.number().nullable(),
+});
+
+export const natsCheckSchema = z.object({
+  role: z.string(),
+  name: z.string(),
+  /** Facts about a server that could not be found out are null. */
+  servers: z.array(
+    z.object({
+      url: z.string(),
+      version: z.string().nullable(),
+      serverName: z.string().nullable(),
+      cluster: z.string().nullable(),
+      maxPayload: z.number().nullable(),
+      tls: z.boolean().nullable(),
+      roundTripMs: z.number().nullable(),
+    }),
+  ),
+  findings: z.array(findingSchema),
+});
+
+const contentsSchema = z.object({
+  cluster: z.string().nullable(),
+  clusterId: z.string().nullable(),
+  node: z.string().nullable(),
+  membership: z.enum(['blank', 'contacted', 'joining', 'voter', 'learner', 'removed', 'standalone', 'unknown']),
+  position: positionSchema.nullable(),
+  /** Number of voters, according to this directory; 0 if it knows none. */
+  voters: z.int(),
+  damage: z.array(z.string()),
+});
+
+export const doctorSchema = z.object({
+  directory: z.string(),
+  contents: contentsSchema,
+  findings: z.array(findingSchema),
+  /** How a controller would start with this directory. */
+  start: z.looseObject({ outcome: z.string(), rule: z.string() }),
+});
+
+export const resetSchema = z.object({
+  directory: z.string(),
+  found: contentsSchema,
+  warnings: z.array(z.string()),
+  /** The text to type as confirmation. */
+  confirmation: z.string(),
+  /** False with `--dry-run`. */
+  reset: z.boolean(),
+  /** Where the previous contents are kept. */
+  backup: z.string().nullable(),
+});
+
+export const bootstrapSchema = z.object({
+  /** The controllers that wait to form a cluster. */
+  controllers: z.array(z.string()),
+  /** What they know of an earlier cluster of this name. */
+  signs: z.array(z.string()),
+  /** The id of the new cluster; null with `--dry-run`. */
+  clusterId: z.string().nullable(),
+});
+
+export const recoverSchema = z.object({
+  /** The survivor that continues the cluster. */
+  node: z.string(),
+  /** False with `--dry-run`; the last five fields are then null. */
+  recovered: z.boolean(),
+  survivors: z.array(
+    z.object({
+      node: z.string(),
+      membership: z.enum(['voter', 'learner', 'none']),
+      /** Whether the controller was removed from the cluster and still holds its log. */
+      removed: z.boolean(),
+      lastTerm: z.int(),
+      lastIndex: z.int(),
+      commit: z.int(),
+      applied: z.int(),
+      timeline: timelineSchema.nullable(),
+      leader: z.string().nullable(),
+      /** False if acknowledged entries may be missing: damaged ones were dropped, or the directory is a copy. */
+      logWhole: z.boolean(),
+      /** Number of entities in the controller's model; null: an older version does not report it. */
+      entities: z.int().nullable(),
+      /** Time of the last change to the model, in milliseconds since 1970; null: not known. */
+      lastChangeAt: z.number().nullable(),
+      /** Number of committed entries that lie beyond the end of this log. */
+      lacks: z.int(),
+    }),
+  ),
+  /** Voters that are not heard. */
+  missing: z.array(z.string()),
+  /** State of controllers that are not heard, by their last statuses. */
+  silent: z.array(silentMemberSchema),
+  /** Sentences about possible losses. */
+  mayBeLost: z.array(z.string()),
+  position: positionSchema.nullable(),
+  lastIndex: z.int().nullable(),
+  /** Number of entries that were kept although it is not known whether they were committed. */
+  uncommittedKept: z.int().nullable(),
+  removed: z.array(z.string()).nullable(),
+  /** Snapshot of the model before the recovery. */
+  backup: z.string().nullable(),
+});
+
+const roleSchema = z.enum(['controller', 'router', 'operator', 'registrar']);
+const reloadSchema = z.object({
+  done: z.boolean(),
+  /** The result, or the steps left to do by hand. */
+  sentence: z.string(),
+});
+const appliedFields = {
+  reload: reloadSchema,
+  /** Whether a test connection confirmed the change; null if no server could be reached from here. */
+  seen: z.boolean().nullable(),
+};
+const accessSchema = z.enum(['admin', 'read-only']);
+
+export const routerEnrolSchema = z.object({ router: z.string(), publicKey: z.string(), configFile: z.string() });
+
+export const authInitSchema = z.object({
+  directory: z.string(),
+  cluster: z.string(),
+  /** Configuration file of nats-server. */
+  configuration: z.string(),
+  authority: z.string(),
+  identities: z.array(
+    z.object({
+      role: roleSchema,
+      name: z.string(),
+      access: accessSchema.nullable(),
+      publicKey: z.string(),
+      seedFile: z.string(),
+    }),
+  ),
+});
+export const authAddSchema = z.object({
+  role: roleSchema,
+  name: z.string(),
+  access: accessSchema.nullable(),
+  publicKey: z.string(),
+  /** Null if the key was made elsewhere. */
+  seedFile: z.string().nullable(),
+  ...appliedFields,
+});
+export const authRevokeSchema = z.object({
+  role: roleSchema,
+  name: z.string(),
+  ...appliedFields,
+  /** For a router: the result of disabling it in the model. */
+  model: z.string().nullable(),
+});
+export const authRotateSchema = z.object({
+  role: roleSchema,
+  name: z.string(),
+  publicKey: z.string(),
+  seedFile: z.string(),
+  oldKeyIsGood: z.boolean(),
+  ...appliedFields,
+});
+export const authListSchema = z.object({
+  cluster: z.string(),
+  hosts: z.array(z.string()),
+  identities: z.array(
+    z.looseObject({
+      role: roleSchema,
+      name: z.string(),
+      access: accessSchema.optional(),
+      publicKey: z.string(),
+      /** The previous key, while both are accepted during a rotation; otherwise null. */
+      previousKey: z.string().nullable(),
+      createdAt: z.number(),
+    }),
+  ),
+  revoked: z.array(z.looseObject({ role: roleSchema, name: z.string(), publicKey: z.string(), revokedAt: z.number() })),
+  enrolments: z.array(z.object({ router: z.string(), expiresAt: z.number() })),
+});
+export const authEnrolSchema = z.object({
+  router: z.string(),
+  /** Secret, and valid once. */
+  token: z.string(),
+  expiresAt: z.number(),
+  reload: reloadSchema,
+});
+export const authCertificateSchema = z.object({
+  hosts: z.array(z.string()),
+  /** Number of days for which the certificate is valid. */
+  days: z.int(),
+  certificate: z.string(),
+  reload: reloadSchema,
+});
+
+export const restoreFromSchema = z.object({
+  directory: z.string(),
+  node: z.string(),
+  cluster: z.string(),
+  /** The command that starts the controller. */
+  start: z.string(),
+  file: z.object({
+    path: z.string(),
+    sizeBytes: z.int(),
+    sha256: z.string(),
+    cluster: z.string(),
+    createdAt: z.number(),
+    createdBy: z.string(),
+    position: positionSchema,
+  }),
+  entities: countsSchema,
+  /** Null with `--dry-run`, as is the position. */
+  clusterId: z.string().nullable(),
+  position: positionSchema.nullable(),
+  restored: z.boolean(),
+});

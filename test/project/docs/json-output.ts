@@ -1,0 +1,296 @@
+/**
+ * Schemas of the `--json` output. docs/json.md is made from them, and tests compare the real output with them. Fields may be
+ * added; existing ones keep their name and meaning.
+ */
+import * as z from 'zod';
+import { contextSchema } from '../../../console/cli/config/contexts.js';
+import { wireErrorSchema } from '../../../messaging/errors.js';
+import { positionSchema } from '../../../messaging/position.js';
+import { versionRangeSchema } from '../../../messaging/protocol.js';
+import { apiVerbs } from '../../../messaging/schemas/api.js';
+import { pastChangeSchema, undoPlanSchema } from '../../../messaging/schemas/changes.js';
+import { eventSchema } from '../../../messaging/schemas/events.js';
+import { entitySchema } from '../../../messaging/schemas/model.js';
+import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
+import { routerViewSchema } from '../../../messaging/schemas/router.js';
+import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
+import * as local from './json-output-local.js';
+
+export interface JsonOutput {
+  readonly schema: z.ZodType;
+  /** Name of the schema in this file, for finding the comments of its fields. */
+  readonly source: string;
+  /** The command prints one document per line, as things happen. */
+  readonly lines?: boolean;
+  /** Schemas for outputs that differ when this flag is given. */
+  readonly withFlag?: Readonly<Record<string, z.ZodType>>;
+  /** Schema for an output that differs when no argument is given. */
+  readonly withoutArguments?: z.ZodType;
+  readonly note?: string;
+}
+
+const incidentsSchema = z.object({
+  /** Newest first. */
+  incidents: z.array(
+    z.object({
+      id: z.string(),
+      /** Such as `leader lost`. */
+      title: z.string(),
+      /** The chain of causes, in words. */
+      cause: z.string(),
+      /** Milliseconds since 1970. */
+      startedAt: z.number(),
+      /** Null while it lasts. */
+      endedAt: z.number().nullable(),
+      /** How long writes waited for a new leader; null if no leader has measured a wait. */
+      writesWaitedMs: z.number().nullable(),
+      /** The events of the incident, oldest first, each as `quorate events --json` prints it. */
+      events: z.array(eventSchema),
+    }),
+  ),
+  /** Time of the oldest event that the controllers keep; null: they keep none. */
+  keptSince: z.number().nullable(),
+});
+
+const levelSchema = z.enum(['ok', 'info', 'warn', 'bad']);
+
+const statusSchema = z.object({
+  /** When the health was judged, in milliseconds since 1970. */
+  at: z.number(),
+  cluster: z.string(),
+  health: z.object({
+    level: levelSchema,
+    sentence: z.string(),
+    /** Number of voters that may still fail; null while unknown. */
+    failuresSurvived: z.int().nullable(),
+    /** Voters that could keep the cluster going; empty without a leader. */
+    ableVoters: z.array(z.string()),
+    /** Whether a write would be accepted and committed now; null while unknown. */
+    takesWrites: z.boolean().nullable(),
+    /** Worst first. */
+    reasons: z.array(
+      z.object({
+        /** Stable name, e.g. `member-silent`. */
+        code: z.string(),
+        level: levelSchema,
+        sentence: z.string(),
+        /** Remedy; empty where nothing needs to be done. */
+        remedy: z.string(),
+        /** The controller concerned. */
+        node: z.string().nullable(),
+        /** The operation concerned. */
+        operation: z.string().optional(),
+        /** When the alarm was raised, where a controller reports it. */
+        since: z.number().nullable().optional(),
+      }),
+    ),
+  }),
+  /** Operations that are running, or that failed recently with no later one started. */
+  operations: z.array(operationViewSchema),
+  controllers: z.array(nodeStatusSchema),
+});
+
+const membersSchema = z.object({
+  /** Null if no leader answers, as is `position`. */
+  leader: z.string().nullable(),
+  position: positionSchema.nullable(),
+  members: z.array(
+    z.object({
+      id: z.string(),
+      name: z.string(),
+      role: z.enum(['voter', 'learner', 'joining', 'leaving']),
+      leads: z.boolean(),
+      online: z.boolean(),
+      version: z.string().nullable(),
+      term: z.int().nullable(),
+      commit: z.int().nullable(),
+      applied: z.int().nullable(),
+      /** Number of entries behind the leader's log. */
+      lag: z.int().nullable(),
+      addedAt: z.number().nullable(),
+    }),
+  ),
+  /** Controllers that can be joined. */
+  blank: z.array(z.string()),
+  /** Ids of removed members that have not joined again. */
+  removed: z.array(z.string()),
+});
+
+const operationsSchema = z.object({ operations: z.array(operationViewSchema) });
+
+const routersSchema = z.object({
+  known: z.int(),
+  online: z.int(),
+  inSync: z.int(),
+  /** The requested routers. */
+  routers: z.array(routerViewSchema),
+});
+
+const entityCountsSchema = z.object({ counts: z.record(z.string(), z.int()) });
+const entitiesSchema = z.object({ entities: z.array(entitySchema), position: positionSchema });
+const writtenSchema = z.object({ entity: entitySchema, position: positionSchema });
+
+const historySchema = apiVerbs['model.history'].result.omit({ next: true });
+const undoneSchema = apiVerbs['model.undo'].result;
+const differenceSchema = z.object({
+  change: pastChangeSchema,
+  fields: z.array(
+    z.object({
+      /** `name`, `tags.KEY` or `spec.KEY`. */
+      field: z.string(),
+      /** Absent if the field was not there. */
+      before: z.unknown(),
+      after: z.unknown(),
+    }),
+  ),
+});
+
+const snapshotSchema = z.object({
+  node: z.string(),
+  /** Path on the controller. */
+  path: z.string(),
+  sizeBytes: z.number(),
+  sha256: z.string(),
+  position: positionSchema,
+});
+
+const verifySchema = z.object({
+  agree: z.boolean(),
+  /** The common position; null if fewer than two members were compared. */
+  position: positionSchema.nullable(),
+  groups: z.array(z.object({ sha256: z.string(), nodes: z.array(z.string()) })),
+  agreeing: z.array(z.string()),
+  /** Members in the minority, or all members if there is no majority. */
+  differing: z.array(z.string()),
+  missing: z.array(z.object({ node: z.string(), reason: z.string() })),
+});
+
+const contextsSchema = z.object({
+  /** Name of the context in use. */
+  current: z.string().nullable(),
+  /** Contexts by name, with the keys of the config file. Credentials appear only as file names. */
+  contexts: z.record(z.string(), contextSchema),
+});
+
+const supportBundleSchema = z.object({
+  path: z.string(),
+  sizeBytes: z.int(),
+  files: z.array(z.object({ name: z.string(), sizeBytes: z.int() })),
+  /** Parts that could not be collected, with the reason. */
+  missing: z.array(z.object({ name: z.string(), error: z.object({ code: z.string(), message: z.string() }) })),
+});
+
+const versionSchema = z.object({
+  version: z.string(),
+  protocol: versionRangeSchema,
+  node: z.string(),
+  platform: z.string(),
+});
+
+/** Printed on stderr, with exit code 1 or 2. */
+export const errorOutputSchema = z.object({ error: wireErrorSchema });
+
+const operation: JsonOutput = { schema: operationViewSchema, source: 'operationViewSchema' };
+const planned: JsonOutput = { ...operation, withFlag: { 'dry-run': operationPlanSchema } };
+const written: JsonOutput = {
+  schema: writtenSchema,
+  source: 'writtenSchema',
+  note: 'If the file holds several documents: one object a line.',
+};
+const watched = 'With `--watch`: one object a line.';
+
+/** Outputs by the words of the command. */
+export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
+  status: { schema: statusSchema, source: 'statusSchema', note: watched },
+  members: { schema: membersSchema, source: 'membersSchema', note: watched },
+  'members join': planned,
+  'members remove': planned,
+  'members transfer': planned,
+  'members replace': planned,
+  'members promote': planned,
+  'members demote': planned,
+  migrate: planned,
+  'routers adopt': planned,
+  upgrade: { ...planned, note: 'Without an ID: one object for each member, one after the other.' },
+  restore: {
+    ...planned,
+    withFlag: { from: local.restoreFromSchema, 'dry-run': operationPlanSchema },
+    note: 'With `--from`: `{ directory, node, cluster, start, file, entities, clusterId, position, restored }`.',
+  },
+  operations: { schema: operationsSchema, source: 'operationsSchema', note: watched },
+  'operations list': { schema: operationsSchema, source: 'operationsSchema', note: watched },
+  'operations show': operation,
+  'operations watch': operation,
+  'operations cancel': operation,
+  'operations resume': {
+    ...planned,
+    note: 'The plan also has `how`: `anew`, `forward`, `back` or `none`.',
+  },
+  routers: { schema: routersSchema, source: 'routersSchema', note: watched },
+  'model list': {
+    schema: entitiesSchema,
+    source: 'entitiesSchema',
+    withoutArguments: entityCountsSchema,
+    note: 'Without a kind: `{ "counts": { KIND: number } }`.',
+  },
+  'model get': { schema: writtenSchema, source: 'writtenSchema' },
+  'model create': written,
+  'model update': written,
+  'model edit': { schema: writtenSchema, source: 'writtenSchema' },
+  'model delete': { schema: writtenSchema, source: 'writtenSchema', note: 'The entity is what it was.' },
+  'model history': { schema: historySchema, source: 'historySchema' },
+  'model diff': { schema: differenceSchema, source: 'differenceSchema' },
+  'model undo': {
+    schema: undoneSchema,
+    source: 'undoneSchema',
+    withFlag: { 'dry-run': undoPlanSchema },
+    note: 'With `--dry-run`: an [undo plan](protocol.md#undo-plan).',
+  },
+  events: {
+    schema: eventSchema,
+    source: 'eventSchema',
+    lines: true,
+    note: 'What the fields mean: [events](protocol.md#events).',
+  },
+  incidents: { schema: incidentsSchema, source: 'incidentsSchema' },
+  'snapshot create': { schema: snapshotSchema, source: 'snapshotSchema' },
+  verify: { schema: verifySchema, source: 'verifySchema' },
+  'context list': { schema: contextsSchema, source: 'contextsSchema' },
+  'support-bundle': { schema: supportBundleSchema, source: 'supportBundleSchema' },
+  version: { schema: versionSchema, source: 'versionSchema' },
+  demo: {
+    schema: local.demoSchema,
+    source: 'demoSchema',
+    lines: true,
+    withFlag: { stop: local.demoStoppedSchema },
+    note: 'With `--stop`: `{ stopped, dataDirectory }`, how many processes were ended.',
+  },
+  export: {
+    schema: local.exportSchema,
+    source: 'exportSchema',
+    withFlag: { file: local.exportedSchema },
+    note: 'With `--file`: `{ file, position, counts, entitiesSha256 }`.',
+  },
+  import: { schema: local.importSchema, source: 'importSchema' },
+  'snapshot list': { schema: local.snapshotsSchema, source: 'snapshotsSchema' },
+  'snapshot inspect': { schema: local.snapshotFileSchema, source: 'snapshotFileSchema' },
+  'snapshot verify': { schema: local.verifiedSnapshotSchema, source: 'verifiedSnapshotSchema' },
+  'context add': { schema: local.contextAddedSchema, source: 'contextAddedSchema' },
+  'context mark': { schema: local.contextAddedSchema, source: 'contextAddedSchema' },
+  'context use': { schema: local.contextUsedSchema, source: 'contextUsedSchema' },
+  'context remove': { schema: local.contextRemovedSchema, source: 'contextRemovedSchema' },
+  'log-level': { schema: local.logLevelSchema, source: 'logLevelSchema' },
+  'check nats': { schema: local.natsCheckSchema, source: 'natsCheckSchema' },
+  doctor: { schema: local.doctorSchema, source: 'doctorSchema' },
+  reset: { schema: local.resetSchema, source: 'resetSchema' },
+  bootstrap: { schema: local.bootstrapSchema, source: 'bootstrapSchema' },
+  recover: { schema: local.recoverSchema, source: 'recoverSchema' },
+  'router enrol': { schema: local.routerEnrolSchema, source: 'routerEnrolSchema' },
+  'auth init': { schema: local.authInitSchema, source: 'authInitSchema' },
+  'auth add': { schema: local.authAddSchema, source: 'authAddSchema' },
+  'auth revoke': { schema: local.authRevokeSchema, source: 'authRevokeSchema' },
+  'auth rotate': { schema: local.authRotateSchema, source: 'authRotateSchema' },
+  'auth list': { schema: local.authListSchema, source: 'authListSchema' },
+  'auth enrol': { schema: local.authEnrolSchema, source: 'authEnrolSchema' },
+  'auth certificate': { schema: local.authCertificateSchema, source: 'authCertificateSchema' },
+};

@@ -1,0 +1,212 @@
+/** The tables of docs/protocol.md, made from the schemas. */
+import * as z from 'zod';
+import { wireErrorSchema } from '../../../messaging/errors.js';
+import { identifierPattern } from '../../../messaging/identifiers.js';
+import { kinds } from '../../../messaging/kinds/index.js';
+import { type Principal, permissionsOf, readOnlyVerbs } from '../../../messaging/nats/permissions.js';
+import { positionSchema, timelineSchema } from '../../../messaging/position.js';
+import { versionRangeSchema } from '../../../messaging/protocol.js';
+import { apiRequestSchema, apiResponseSchema, apiVerbs } from '../../../messaging/schemas/api.js';
+import {
+  changeCountSchema,
+  pastChangeSchema,
+  undoObstacleSchema,
+  undoPlanSchema,
+  undoStepSchema,
+} from '../../../messaging/schemas/changes.js';
+import {
+  alertEventSchema,
+  clusterEventSchema,
+  clusterEventTypes,
+  entityChangeEventSchema,
+  routerEventSchema,
+} from '../../../messaging/schemas/events.js';
+import {
+  entityDraftSchema,
+  entityPatchSchema,
+  entitySchema,
+  modelChangeSchema,
+} from '../../../messaging/schemas/model.js';
+import {
+  findingSchema,
+  impactSchema,
+  operationPlanSchema,
+  operationViewSchema,
+  stepRecordSchema,
+  workflowParametersSchema,
+} from '../../../messaging/schemas/operations.js';
+import {
+  endpointListSchema,
+  endpointSchema,
+  heartbeatSchema,
+  helloReplySchema,
+  helloRequestSchema,
+  routerAlertReplySchema,
+  routerAlertSchema,
+  routerDirectSchema,
+  routerViewSchema,
+  syncReplySchema,
+  syncRequestSchema,
+} from '../../../messaging/schemas/router.js';
+import {
+  alarmSchema,
+  configurationSchema,
+  memberSchema,
+  nodeStatusSchema,
+  progressSchema,
+} from '../../../messaging/schemas/status.js';
+import { subjectPatternsOf } from '../../../messaging/subjects.js';
+
+import { type NamedSchema, SchemaTables } from './schema-tables.js';
+
+/** By their names in the source. */
+const named = {
+  timelineSchema: { title: 'Timeline', schema: timelineSchema },
+  positionSchema: { title: 'Position', schema: positionSchema },
+  versionRangeSchema: { title: 'Version range', schema: versionRangeSchema },
+  wireErrorSchema: { title: 'Error', schema: wireErrorSchema },
+  entitySchema: { title: 'Entity', schema: entitySchema },
+  entityDraftSchema: { title: 'Entity draft', schema: entityDraftSchema },
+  entityPatchSchema: { title: 'Entity patch', schema: entityPatchSchema },
+  modelChangeSchema: { title: 'Model change', schema: modelChangeSchema },
+  pastChangeSchema: { title: 'Past change', schema: pastChangeSchema },
+  changeCountSchema: { title: 'Change count', schema: changeCountSchema },
+  undoPlanSchema: { title: 'Undo plan', schema: undoPlanSchema },
+  undoStepSchema: { title: 'Undo step', schema: undoStepSchema },
+  undoObstacleSchema: { title: 'Undo obstacle', schema: undoObstacleSchema },
+  endpointSchema: { title: 'Endpoint', schema: endpointSchema },
+  endpointListSchema: { title: 'Endpoint list', schema: endpointListSchema },
+  routerViewSchema: { title: 'Router view', schema: routerViewSchema },
+  nodeStatusSchema: { title: 'Status', schema: nodeStatusSchema },
+  configurationSchema: { title: 'Configuration', schema: configurationSchema },
+  progressSchema: { title: 'Progress', schema: progressSchema },
+  memberSchema: { title: 'Member', schema: memberSchema },
+  alarmSchema: { title: 'Alarm', schema: alarmSchema },
+  workflowParametersSchema: { title: 'Workflow parameters', schema: workflowParametersSchema },
+  findingSchema: { title: 'Finding', schema: findingSchema },
+  impactSchema: { title: 'Impact', schema: impactSchema },
+  stepRecordSchema: { title: 'Step record', schema: stepRecordSchema },
+  operationViewSchema: { title: 'Operation', schema: operationViewSchema },
+  operationPlanSchema: { title: 'Operation plan', schema: operationPlanSchema },
+} as const satisfies Record<string, NamedSchema>;
+
+/** Messages that a section of their own describes. */
+const messages = {
+  apiRequestSchema,
+  apiResponseSchema,
+  helloRequestSchema,
+  helloReplySchema,
+  heartbeatSchema,
+  syncRequestSchema,
+  syncReplySchema,
+  routerAlertSchema,
+  routerAlertReplySchema,
+  routerDirectSchema,
+  clusterEventSchema,
+  routerEventSchema,
+  entityChangeEventSchema,
+  alertEventSchema,
+} as const satisfies Record<string, z.ZodType>;
+
+const fromRouters: readonly string[] = [
+  'apiRequestSchema',
+  'helloRequestSchema',
+  'heartbeatSchema',
+  'syncRequestSchema',
+  'routerAlertSchema',
+];
+
+const tables = new SchemaTables(named, identifierPattern.source);
+
+/** The table of a schema as a reader sees it, for other documents. */
+export function tableOf(source: string, schema: z.ZodType): string {
+  return table(source, schema, 'output');
+}
+
+function table(source: string, schema: z.ZodType, io: 'input' | 'output'): string {
+  return tables.of(schema, source, io);
+}
+
+/** A table stands below its title, a sentence beside it. */
+function titled(title: string, fields: string): string {
+  return `${title}:${fields.includes('\n') ? '\n\n' : ' '}${fields}`;
+}
+
+// --------------------------------------------------------------------------------------------------------------- parts
+
+const asked = { leader: '', any: ' Ask any member.', node: ' Ask the controller concerned.' } as const;
+
+export const protocolParts: Readonly<Record<string, () => string>> = {
+  verbs: () =>
+    Object.entries(apiVerbs)
+      .map(([verb, { params, result, summary, to, changes }]) =>
+        [
+          `### ${verb}`,
+          `${summary}${asked[to]}${changes ? '' : ' Read-only.'}`,
+          titled('Parameters', table(`${verb}.params`, params, 'input')),
+          titled('Result', table(`${verb}.result`, result, 'output')),
+        ]
+          .filter((part) => !part.endsWith(': No fields.'))
+          .join('\n\n'),
+      )
+      .join('\n\n'),
+  permissions: () => {
+    const principals: readonly (readonly [string, Principal])[] = [
+      ['controller `N`', { role: 'controller', name: 'N' }],
+      ['router `R`', { role: 'router', name: 'R' }],
+      ['operator `O`', { role: 'operator', name: 'O', access: 'admin' }],
+      ['operator `O` who only looks', { role: 'operator', name: 'O', access: 'read-only' }],
+      ['registrar', { role: 'registrar', name: 'registrar' }],
+      ['router `R` with its one-time token', { role: 'enrolment', name: 'R' }],
+    ];
+    const listed = (subjects: readonly string[]): string => {
+      const verbs = readOnlyVerbs.map((verb) => subjectPatternsOf('C').api('*', 'O', verb));
+      const isReadOnly = verbs.every((each) => subjects.includes(each));
+      const shown = isReadOnly
+        ? ['quorate.C.api.*.O.VERB', ...subjects.filter((each) => !verbs.includes(each))]
+        : subjects;
+      return shown.map((each) => `\`${each}\``).join(', ');
+    };
+    return [
+      '| role | publish | subscribe |',
+      '| --- | --- | --- |',
+      ...principals.map(([title, principal]) => {
+        const { publish, subscribe } = permissionsOf('C', principal);
+        return `| ${title} | ${listed(publish)} | ${listed(subscribe)} |`;
+      }),
+    ].join('\n');
+  },
+  types: () =>
+    Object.entries(named)
+      .map(
+        ([source, { title, schema }]) =>
+          `### ${title}\n\n${tables.named(schema, source, /Draft|Patch|Parameters/.test(source) ? 'input' : 'output')}`,
+      )
+      .join('\n\n'),
+  'cluster event types': () => clusterEventTypes.map((type) => `\`${type}\``).join(', '),
+  kinds: () =>
+    kinds
+      .map(({ kind, plural, summary, fields }) =>
+        [
+          `### ${kind}`,
+          `${summary} In events its \`entityType\` is \`${plural}\`.`,
+          table(kind, z.object({ ...fields }), 'input'),
+        ].join('\n\n'),
+      )
+      .join('\n\n'),
+  ...Object.fromEntries(
+    Object.entries(messages).map(([source, schema]) => [
+      source,
+      () => table(source, schema, fromRouters.includes(source) ? 'input' : 'output'),
+    ]),
+  ),
+};
+
+/** A schema by its name in the source. */
+export function schemaNamed(source: string): z.ZodType | undefined {
+  const all: Readonly<Record<string, z.ZodType>> = {
+    ...messages,
+    ...Object.fromEntries(Object.entries(named).map(([name, { schema }]) => [name, schema])),
+  };
+  return all[source];
+}

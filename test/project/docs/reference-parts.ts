@@ -1,0 +1,137 @@
+/** The lists of the manual: settings, keys, workflows, JSON output, errors, log codes and metrics. */
+
+import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
+import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
+import { allSettings } from '../../../console/cli/commands/help/help.js';
+import { commands } from '../../../console/cli/commands/index.js';
+import { bindings, contexts, keyLabel } from '../../../console/keys.js';
+import { errorTable } from '../../../messaging/errors.js';
+import { routerLogCodes } from '../../../messaging/router/log-codes.js';
+import { logCodes } from '../../../node/server/log/codes.js';
+import { conditionMeanings } from '../../../node/server/observe/health.js';
+import { metricGroups } from '../../../node/server/observe/metric.js';
+import { metrics } from '../../../node/server/observe/metrics.js';
+import { workflows } from '../../../node/workflows/all.js';
+import type { Workflow } from '../../../node/workflows/definition.js';
+import { alertRules } from '../../system/observe/alert-rules.js';
+import { errorOutputSchema, type JsonOutput, jsonOutputs } from './json-output.js';
+import { tableOf } from './protocol-parts.js';
+
+const code = (text = ''): string => `\`${text}\``;
+const codes = (texts: readonly (string | undefined)[]): string => texts.map((each) => code(each)).join(', ');
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
+
+function list(items: readonly (readonly [name: string, text: string])[]): string {
+  return items.map(([name, text]) => `- ${code(name)}: ${text}`).join('\n');
+}
+
+export const referenceParts = {
+  settings: () => table(['key', 'default', 'flag'], settingRows()),
+  'common options': () =>
+    table(
+      ['option', 'what'],
+      allSettings(statusCommand)
+        .filter(({ group, flag }) => group !== 'Options' && flag !== undefined)
+        .map(({ flag, placeholder = '', describe }) => [code(`--${flag} ${placeholder}`.trim()), describe]),
+    ),
+  keys: () =>
+    list(
+      contexts.map((context) => [
+        context,
+        bindings
+          .filter((binding) => binding.context === context)
+          .map(({ action, keys }) => `${action} ${keys.map((key) => code(keyLabel(key))).join(' ')}`)
+          .join(', '),
+      ]),
+    ),
+  workflows: () => Object.values(workflows).map(workflowSection).join('\n\n'),
+  'error output': () => jsonTable({ schema: errorOutputSchema, source: 'errorOutputSchema' }),
+  outputs,
+  errors: () =>
+    table(
+      ['code', 'what it means', 'retry'],
+      Object.entries(errorTable).map(([name, { meaning, retry }]) => [code(name), meaning, retry ? 'yes' : 'no']),
+    ),
+  'log codes': () => list(Object.entries(logCodes).map(([name, { meaning }]) => [name, meaning])),
+  'router codes': () =>
+    list(Object.entries(routerLogCodes).map(([name, { meaning, remedy }]) => [name, `${meaning} ${remedy}`])),
+  conditions: () =>
+    table(
+      ['probe', 'condition', 'met when'],
+      Object.entries(conditionMeanings).flatMap(([probe, conditions]) =>
+        Object.entries(conditions).map(([name, meaning]) => [code(`/${probe}`), code(name), meaning]),
+      ),
+    ),
+  alerts: () =>
+    table(
+      ['alert', 'severity', 'after'],
+      alertRules().map((rule) => [
+        code(rule.alert),
+        rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
+        rule.for ?? 'at once',
+      ]),
+    ),
+  metrics: () => metricGroups.map(metricSection).join('\n\n'),
+};
+
+function settingRows(): readonly (readonly string[])[] {
+  // Other commands read a controller's settings too, with other defaults, so `quorate node` goes first.
+  const keyed = [nodeCommand, ...commands].flatMap(allSettings).filter(({ key }) => key !== undefined);
+  return [...Map.groupBy(keyed, ({ key }) => key)].map(([key, [first]]) => [
+    code(key),
+    first?.defaultText ?? '',
+    code(`--${first?.flag}`),
+  ]);
+}
+
+function workflowSection({ name, summary, checks, steps, verifications, controller, example }: Workflow): string {
+  const target = controller(example) ?? 'CLUSTER';
+  const noReturn = steps.findIndex((step) => step.noReturn !== undefined);
+  const verified = verifications.map(({ title }) =>
+    title(target, example).replace(/^(?:The|All|Each) /, (first) => first.toLowerCase()),
+  );
+  return [
+    `## ${name}\n${summary}`,
+    steps.map(({ title }, at) => `${at + 1}. ${at === noReturn ? '⚑ ' : ''}${title(target, example)}`).join('\n'),
+    `Verified: ${verified.join('; ')}.`,
+    `Checks: ${codes(checks.map((check) => check.name))}.`,
+  ].join('\n\n');
+}
+
+const describedElsewhere: Readonly<Record<string, string>> = {
+  'context mark': 'As [`context add`](#quorate-context-add).',
+  'model undo': 'The result of [`model.undo`](protocol.md#modelundo).',
+};
+
+/** Each command with a table has a section, because test/project/released/surface.mjs looks for the promised fields there. */
+function outputs(): string {
+  const { operations = [], others = [] } = Object.groupBy(Object.entries(jsonOutputs), ([, { source }]) =>
+    source === 'operationViewSchema' ? 'operations' : 'others',
+  );
+  return [
+    operations.map(([words, { note }]) => `- ${code(words)}${note === undefined ? '' : `. ${note}`}`).join('\n'),
+    ...others.map(([words, output]) => {
+      const about = `${output.lines === true ? 'One object a line, as things happen. ' : ''}${output.note ?? ''}`;
+      return `${`## quorate ${words}\n${about}`.trim()}\n\n${describedElsewhere[words] ?? jsonTable(output)}`;
+    }),
+  ].join('\n\n');
+}
+
+function jsonTable({ schema, source }: Pick<JsonOutput, 'schema' | 'source'>): string {
+  return tableOf(source, schema).replaceAll('](#', '](protocol.md#');
+}
+
+function metricSection(group: string): string {
+  const rows = metrics
+    .filter((metric) => metric.group === group)
+    .map((each) => [
+      code(each.name),
+      each.type,
+      codes(each.type === 'histogram' ? [] : (each.labels ?? [])),
+      each.help,
+    ]);
+  return `### ${group}\n\n${table(['metric', 'type', 'labels', 'what it is'], rows)}`;
+}

@@ -1,0 +1,198 @@
+/** Tables for people from the schemas that the programs validate with. */
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import * as z from 'zod';
+import { checkoutRoot } from '../../support/checkout.js';
+
+/** The part of JSON Schema that zod writes for our schemas. */
+interface Node {
+  readonly $ref?: string;
+  /** Says what it is where its form does not. */
+  readonly title?: string;
+  readonly type?: string | readonly string[];
+  readonly properties?: Readonly<Record<string, Node>>;
+  readonly required?: readonly string[];
+  readonly items?: Node;
+  readonly additionalProperties?: Node | boolean;
+  readonly anyOf?: readonly Node[];
+  readonly oneOf?: readonly Node[];
+  readonly allOf?: readonly Node[];
+  readonly enum?: readonly unknown[];
+  readonly const?: unknown;
+  readonly default?: unknown;
+  readonly pattern?: string;
+  readonly minLength?: number;
+  readonly maxLength?: number;
+  readonly minItems?: number;
+  readonly maxItems?: number;
+  readonly minimum?: number;
+  readonly maximum?: number;
+}
+
+interface Field {
+  readonly name: string;
+  readonly type: string;
+  readonly said: string;
+}
+
+export interface NamedSchema {
+  /** How the documents call it. */
+  readonly title: string;
+  readonly schema: z.ZodType;
+}
+
+export class SchemaTables {
+  readonly #named: readonly NamedSchema[];
+  readonly #comments = commentsInSchemas();
+  readonly #identifierPattern: string;
+
+  /** Where one of the named schemas is used in another, the other's table names it. */
+  constructor(named: Readonly<Record<string, NamedSchema>>, identifierPattern: string) {
+    this.#named = Object.values(named);
+    this.#identifierPattern = identifierPattern;
+  }
+
+  /**
+   * Rows for every field, nested ones as `outer.inner`. `source`: the name of the schema in the source, where its comments
+   * stand. `io`: a field with a default is optional in a request, and always present in a result.
+   */
+  of(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
+    const known = this.#named.find((each) => each.schema === schema);
+    return known === undefined ? this.named(schema, source, io) : `${link(known.title)}.`;
+  }
+
+  /** The same, also where the schema itself is one of the named. */
+  named(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
+    const registry = z.registry<{ id?: string }>();
+    for (const each of this.#named) if (each.schema !== schema) registry.add(each.schema, { id: each.title });
+    registry.add(schema, { id: 'this' });
+    const { schemas } = z.toJSONSchema(registry, { io, unrepresentable: 'any', uri: (id) => id });
+    return this.#render(schemas['this'] as Node, source);
+  }
+
+  #render(node: Node, source: string): string {
+    const variants = node.oneOf ?? node.anyOf;
+    if (variants !== undefined) {
+      return variants
+        .map((variant) => {
+          const fixed = Object.entries(variant.properties ?? {}).filter(([, field]) => field.const !== undefined);
+          const when = fixed.map(([name, field]) => `\`${name}\` is \`${JSON.stringify(field.const)}\``).join(' and ');
+          return `Where ${when}:\n\n${this.#render(variant, source)}`;
+        })
+        .join('\n\n');
+    }
+    const fields = this.#fields(node, source, '');
+    if (fields.length === 0) return 'No fields.';
+    // The check of released promises (test/project/released/surface.mjs) reads these tables, so few fields are one too.
+    const rows = fields.map(
+      ({ name, type, said }) => `| \`${name}\` | ${type} |${said === '' ? '' : ` ${said.replaceAll('|', '\\|')} |`}`,
+    );
+    return ['| field | type | |', '| --- | --- | --- |', ...rows].join('\n');
+  }
+
+  #fields(node: Node, source: string, prefix: string): Field[] {
+    return Object.entries(node.properties ?? {}).flatMap(([name, field]) => {
+      const { inner, orNull } = withoutNull(field);
+      const optional =
+        node.required?.includes(name) === true ? '' : field.default === undefined ? 'may be left out' : '';
+      const comment = this.#comments.get(`${source}.${prefix.replaceAll('[]', '')}${name}`) ?? '';
+      const preset = field.default === undefined ? '' : `default ${code(JSON.stringify(field.default))}`;
+      const given = optional === '' ? preset : optional;
+      const said = comment === '' || given === '' ? `${comment}${given}` : `${comment.replace(/\.$/, '')} (${given})`;
+      const row = { name: `${prefix}${name}`, type: `${this.#typeOf(inner)}${orNull ? ' or null' : ''}`, said };
+      const nested = inner.type === 'array' ? inner.items : inner;
+      const mark = inner.type === 'array' ? '[].' : '.';
+      const hasFields = nested?.$ref === undefined && nested?.properties !== undefined;
+      return hasFields && nested !== undefined
+        ? [row, ...this.#fields(nested, source, `${prefix}${name}${mark}`)]
+        : [row];
+    });
+  }
+
+  #typeOf(node: Node): string {
+    if (node.$ref !== undefined) return link(node.$ref);
+    if (node.title !== undefined) return node.title;
+    if (node.const !== undefined) return code(JSON.stringify(node.const));
+    if (node.enum !== undefined) return node.enum.map((value) => code(JSON.stringify(value))).join(', ');
+    const variants = node.oneOf ?? node.anyOf;
+    if (variants !== undefined) return [...new Set(variants.map((each) => this.#typeOf(each)))].join(' or ');
+    const [first] = node.allOf ?? [];
+    if (first !== undefined) return this.#typeOf(first);
+    switch (node.type) {
+      case 'array':
+        return `list of ${this.#typeOf(node.items ?? {})}${limits(node.minItems, node.maxItems, '')}`;
+      case 'object':
+        return node.properties === undefined && typeof node.additionalProperties === 'object'
+          ? `map of ${this.#typeOf(node.additionalProperties)}`
+          : 'object';
+      case 'string':
+        if (node.pattern === this.#identifierPattern) return '[identifier](#identifiers)';
+        return node.pattern === undefined
+          ? `string${limits(node.minLength, node.maxLength, ' characters')}`
+          : `string ${code(node.pattern)}`;
+      case 'integer':
+      case 'number':
+        return `${node.type}${limits(node.minimum, node.maximum, '')}`;
+      case 'boolean':
+        return 'boolean';
+      default:
+        return 'any';
+    }
+  }
+}
+
+/** Zod writes what may be null in two ways: as one of two schemas, and as one of two types. */
+function withoutNull(node: Node): { inner: Node; orNull: boolean } {
+  const [one, other] = node.anyOf ?? [];
+  if (one !== undefined && other?.type === 'null' && node.anyOf?.length === 2) return { inner: one, orNull: true };
+  if (typeof node.type === 'object' && node.type.length === 2 && node.type.includes('null')) {
+    return { inner: { ...node, type: node.type.find((each) => each !== 'null') ?? 'null' }, orNull: true };
+  }
+  return { inner: node, orNull: false };
+}
+
+/** Bounds of a safe integer say nothing to a reader. */
+function limits(least: number | undefined, most: number | undefined, unit: string): string {
+  const low = least === undefined || least <= Number.MIN_SAFE_INTEGER ? undefined : least;
+  const high = most === undefined || most >= Number.MAX_SAFE_INTEGER ? undefined : most;
+  if (low !== undefined && high !== undefined) return `, ${low} to ${high}${unit}`;
+  if (low !== undefined) return `, at least ${low}${unit}`;
+  return high === undefined ? '' : `, at most ${high}${unit}`;
+}
+
+function code(value: string): string {
+  return `\`${value}\``;
+}
+
+export function link(title: string): string {
+  return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
+}
+
+/** The comments above the fields, by `schema.outer.inner`. They are read from the source, so that each is written once. */
+function commentsInSchemas(): ReadonlyMap<string, string> {
+  const messaging = path.join(checkoutRoot, 'messaging');
+  const files = [
+    ...readdirSync(path.join(messaging, 'schemas')).map((name) => path.join(messaging, 'schemas', name)),
+    ...['position.ts', 'errors.ts', 'protocol.ts'].map((name) => path.join(messaging, name)),
+    path.join(checkoutRoot, 'test', 'project', 'docs', 'json-output.ts'),
+    path.join(checkoutRoot, 'test', 'project', 'docs', 'json-output-local.ts'),
+  ];
+  const found = new Map<string, string>();
+  for (const file of files) {
+    let schema = '';
+    let comment = '';
+    let fields: { readonly indent: number; readonly name: string }[] = [];
+    for (const line of readFileSync(file, 'utf8').split('\n')) {
+      schema = /^(?:export )?const (\w+) = /.exec(line)?.[1] ?? /^ {2}'([\w.]+)': \{$/.exec(line)?.[1] ?? schema;
+      const indent = line.search(/\S/);
+      // A comment belongs to the field at its own depth, not to a nested one of the same name.
+      if (indent !== -1) fields = fields.filter((each) => each.indent < indent);
+      const name = /^\s+(\w+):/.exec(line)?.[1];
+      if (name !== undefined) fields.push({ indent, name });
+      if (name !== undefined && comment !== '')
+        found.set([schema, ...fields.map((each) => each.name)].join('.'), comment);
+      comment = /^\s+\/\*\* (.*) \*\/$/.exec(line)?.[1]?.replace(/\{@link (\w+)\}/g, '`$1`') ?? '';
+    }
+  }
+  return found;
+}

@@ -1,0 +1,136 @@
+/**
+ * The package as a stranger installs it: packed, put into a folder of its own, and run with an empty HOME and a PATH on which
+ * there are Node and three programs that every machine has, and neither a compiler nor anything of the checkout.
+ */
+import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import * as z from 'zod';
+import { checkoutRoot, toolPath } from '../../support/checkout.js';
+import {
+  type FinishedProcess,
+  type ProcessOptions,
+  type RunningProcess,
+  runProcess,
+  startProcess,
+} from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+export interface Installed {
+  /** Where npm put it: `bin` and `lib` are below. */
+  readonly prefix: string;
+  /** `quorate ARGS…`, as the words of a command that knows nothing of this process's environment. */
+  command(args: readonly string[]): readonly [string, ...string[]];
+  start(args: readonly string[], options?: ProcessOptions): Promise<RunningProcess>;
+  run(args: readonly string[]): Promise<FinishedProcess>;
+}
+
+/**
+ * `registry`: by `npm install --global`, with all that comes with it. `checkout`: unpacked, with the packages that the checkout
+ * has in the place of those that npm would fetch; needs no network.
+ */
+export type Source = 'registry' | 'checkout';
+
+const packMaxMs = 120_000;
+const installMaxMs = 900_000;
+const runMaxMs = 60_000;
+/** Programs that every machine has: no compiler, no Python, no make. */
+const programs = ['sh', 'env', 'cat'];
+const lockSchema = z.object({ packages: z.record(z.string(), z.object({ dev: z.boolean().optional() })) });
+
+export async function installPackage(source: Source, node = process.execPath): Promise<Installed> {
+  const [home, programsFolder, prefix] = ['home', 'programs', 'prefix'].map((name) => temporaryDirectory(name));
+  if (home === undefined || programsFolder === undefined || prefix === undefined) throw new Error('there are three');
+  for (const program of programs) symlinkSync(path.join('/usr/bin', program), path.join(programsFolder, program));
+  symlinkSync(node, path.join(programsFolder, 'node'));
+  const environment = (searched: string): readonly string[] => [
+    '-i',
+    `HOME=${home}`,
+    `PATH=${searched}`,
+    'TERM=screen',
+  ];
+  const archive = await pack();
+  if (source === 'registry') {
+    const npm = await npmOf(node, environment(programsFolder));
+    await npm(['install', '--global', '--prefix', prefix, archive], home);
+  } else await unpack(archive, prefix);
+  const all = environment(`${path.join(prefix, 'bin')}:${programsFolder}`);
+  return { prefix, ...commandsOf(all, ['quorate'], home) };
+}
+
+/** `environment`: as the words of `env`. `program`: the words that begin each command. */
+export function commandsOf(
+  environment: readonly string[],
+  program: readonly string[],
+  folder: string,
+): Omit<Installed, 'prefix'> {
+  const command = (args: readonly string[]): readonly [string, ...string[]] => [
+    '/usr/bin/env',
+    ...[...environment, `NATS_SERVER=${toolPath('nats-server')}`, ...program, ...args],
+  ];
+  return {
+    command,
+    start(args, options) {
+      const [first, ...rest] = command(args);
+      return startProcess(first, rest, { name: `quorate-${args[0] ?? ''}`, cwd: folder, ...options });
+    },
+    run(args) {
+      const [first, ...rest] = command(args);
+      return runProcess(first, rest, { name: `quorate-${args[0] ?? ''}`, cwd: folder, timeoutMs: runMaxMs });
+    },
+  };
+}
+
+export type Npm = (args: readonly string[], folder: string) => Promise<string>;
+
+/** npm, run by this Node in an environment that is given as the words of `env`. */
+export async function npmOf(node: string, environment: readonly string[]): Promise<Npm> {
+  // How this machine reaches its registry is not what is tried: npm is told where its settings are.
+  const globalConfig = (await succeed('env', [...outside(), 'npm', 'config', 'get', 'globalconfig'])).trim();
+  const npm = (await succeed('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim();
+  const settings = ['--no-audit', '--no-fund', '--globalconfig', globalConfig];
+  return (args, folder) => succeed('env', [...environment, node, npm, ...settings, ...args], installMaxMs, folder);
+}
+
+/** As from a shell that knows nothing of the checkout, whose Node would have npm look for its settings beside itself. */
+function outside(): readonly string[] {
+  const searched = (process.env['PATH'] ?? '').split(path.delimiter).filter((each) => !each.includes('node_modules'));
+  return ['-u', 'npm_config_globalconfig', '-u', 'npm_config_prefix', `PATH=${searched.join(path.delimiter)}`];
+}
+
+/** Packs the existing build without running `prepack`, and returns the file. */
+export async function pack(): Promise<string> {
+  const folder = temporaryDirectory('packed');
+  const named = await succeed('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder], packMaxMs);
+  return path.join(folder, named.trim().split('\n').at(-1) ?? '');
+}
+
+/** Where npm would put it. */
+async function unpack(archive: string, prefix: string): Promise<void> {
+  const place = path.join(prefix, 'lib', 'node_modules', 'quorate');
+  mkdirSync(path.join(place, 'node_modules'), { recursive: true });
+  mkdirSync(path.join(prefix, 'bin'));
+  await succeed('tar', ['-xzf', archive, '--strip-components=1', '-C', place]);
+  const { packages } = lockSchema.parse(JSON.parse(readFileSync(path.join(checkoutRoot, 'package-lock.json'), 'utf8')));
+  for (const [where, { dev }] of Object.entries(packages)) {
+    const name = /^node_modules\/((?:@[^/]+\/)?[^/]+)$/.exec(where)?.[1];
+    // A checkout cannot do without it, and so names it among its tools too.
+    if (name === undefined || (dev === true && name !== 'better-sqlite3')) continue;
+    const link = path.join(place, 'node_modules', name);
+    mkdirSync(path.dirname(link), { recursive: true });
+    symlinkSync(path.join(checkoutRoot, where), link);
+  }
+  const program = path.join(place, 'dist', 'packed', 'quorate.js');
+  chmodSync(program, 0o755);
+  symlinkSync(program, path.join(prefix, 'bin', 'quorate'));
+}
+
+export async function succeed(
+  program: string,
+  args: readonly string[],
+  timeoutMs = runMaxMs,
+  cwd = checkoutRoot,
+): Promise<string> {
+  const { code, stdout, stderr } = await runProcess(program, args, { cwd, timeoutMs });
+  if (code !== 0) throw new Error(`${program} ${args.join(' ')} ended with ${code}:\n${stderr}${stdout}`);
+  return stdout;
+}

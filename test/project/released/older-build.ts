@@ -1,0 +1,19 @@
+/** Builds an older commit of this repository, for tests of two versions side by side. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { checkoutRoot } from '../../support/checkout.js';
+
+/** The `dist` folder of that build, which is kept in `.tools/releases`. The first call takes a minute. */
+export function olderBuildOf(commit: string): string {
+  const folder = path.join(checkoutRoot, '.tools', 'releases', commit);
+  const dist = path.join(folder, 'dist');
+  if (existsSync(path.join(dist, 'packed', 'quorate.js'))) return dist;
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  const archive = path.join(folder, 'source.tar');
+  execFileSync('git', ['archive', '--output', archive, commit], { cwd: checkoutRoot, stdio: 'inherit' });
+  execFileSync('tar', ['-xf', archive, '-C', folder]);
+  execFileSync('sh', ['.ci/setup', '--build'], { cwd: folder, stdio: 'inherit' });
+  return dist;
+}

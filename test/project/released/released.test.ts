@@ -1,0 +1,65 @@
+/**
+ * The promises of every release hold. Its folder has its names, flags and fields (`surface.json`), the data that it left on disk
+ * (`stored.tar.gz`), and its answers to a script (`replay.json`). A promise that has to go is deprecated first, and still works.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { checkoutRoot } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { quorateMain, runProcess } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { type Answer, differences, replay } from './replay.js';
+
+const file = (name: string): string => path.join(checkoutRoot, 'test', 'project', 'released', name);
+
+const releases = readdirSync(file('.')).filter((name) => /^\d+\.\d+\.\d+$/.test(name));
+
+for (const release of releases)
+  test.serial(`a script gets the exit codes and the JSON that ${release} gave it`, async (t) => {
+    const released: readonly Answer[] = JSON.parse(readFileSync(file(`${release}/replay.json`), 'utf8'));
+    const now = await replay(release, quorateMain, callQuorate);
+    t.is(now.length, released.length, 'record.ts records a script that has changed');
+    t.deepEqual(
+      released.flatMap((answer, at) => [...differences(answer, now[at], answer.line)]),
+      [],
+    );
+  });
+
+test('every command, export, message field, JSON key, setting, error code and metric is still there', async (t) => {
+  t.timeout(120_000);
+  const { code, stdout, stderr } = await runProcess(process.execPath, [file('surface.mjs'), checkoutRoot], {
+    timeoutMs: 100_000,
+  });
+  t.is(code, 0, stdout + stderr);
+});
+
+test('a program written for the first release compiles, and does what it did', async (t) => {
+  t.timeout(120_000);
+  const cluster = await startCluster({ controllers: 1 });
+  // The build compiles it like any other file of the tests.
+  const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'released', 'program.js');
+  const { code, stdout, stderr } = await runProcess(
+    process.execPath,
+    [program, cluster.natsUrl, cluster.name, temporaryDirectory('released')],
+    { timeoutMs: 100_000 },
+  );
+  t.deepEqual({ code, stdout }, { code: 0, stdout: 'as released\n' }, stderr);
+  await cluster.end();
+});
+
+test('data of every release opens whole: voters, half a join, a standalone controller, a router, keys, exports', async (t) => {
+  t.timeout(600_000);
+  // The stored files name a port. Where something else has it (another run of this test, say), this one waits.
+  const { code, stdout, stderr } = await eventually(
+    async () => {
+      const finished = await runProcess('bash', [file('open.sh'), checkoutRoot], { timeoutMs: 500_000 });
+      return finished.code !== 2 && finished;
+    },
+    { what: 'port 24222 to be free', timeoutMs: 550_000, intervalMs: 2_000 },
+  );
+  t.is(code, 0, stdout + stderr);
+  t.log(stdout.trimEnd().split('\n').length, 'checks');
+});

@@ -1,0 +1,68 @@
+/** A controller on an empty volume begins no cluster while there is a sign of an earlier one, until an operator says so. */
+import { readdirSync, renameSync, rmSync } from 'node:fs';
+import test from 'ava';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const patienceMs = 60_000;
+
+async function signOf(cluster: TestCluster): Promise<string> {
+  const sign = () =>
+    cluster
+      .statuses()
+      .get('n1')
+      ?.alarms.find(({ code }) => code === 'earlier-cluster')?.message;
+  return eventually(sign, { what: 'the alarm earlier-cluster', timeoutMs: patienceMs });
+}
+
+test('a router is a sign, which outlasts a restart; the volume brings the cluster back', async (t) => {
+  t.timeout(3 * patienceMs);
+  const cluster = await startCluster({ controllers: 1, founding: true, routers: 1 });
+  const { dataDirectory } = cluster.node('n1');
+  await cluster.api.request('model.create', { kind: 'service', name: 'kept' });
+  await eventually(async () => (await cluster.api.request('routers.list', {})).routers[0]?.inSync, {
+    what: 'the router to follow',
+  });
+  await cluster.stop('n1');
+  renameSync(dataDirectory, `${dataDirectory}-unmounted`);
+  await cluster.restart('n1');
+  t.regex(await signOf(cluster), /router r1 follows it/);
+  await cluster.stop('r1');
+  await cluster.restart('n1');
+  t.regex(await signOf(cluster), /router r1 follows it/);
+
+  await cluster.stop('n1');
+  rmSync(dataDirectory, { recursive: true });
+  renameSync(`${dataDirectory}-unmounted`, dataDirectory);
+  await cluster.restart('n1');
+  await cluster.settles();
+  t.like(await cluster.modelOf('n1'), [{ name: 'kept' }]);
+  await cluster.end();
+});
+
+test('a backup is a sign; quorate bootstrap begins a cluster only when its name is given', async (t) => {
+  t.timeout(3 * patienceMs);
+  const backups = temporaryDirectory('backups');
+  const scheduled = ['--backup-every', '1h', '--backup-dir', backups];
+  const cluster = await startCluster({ controllers: 1, founding: true, nodeArguments: scheduled });
+  const bootstrap = (...more: readonly string[]) =>
+    callQuorate(['bootstrap', '--nats', cluster.natsUrl, '--cluster', cluster.name, ...more]);
+  const earlierId = cluster.statuses().get('n1')?.clusterId;
+  t.regex((await bootstrap('--dry-run')).stderr, /cluster-exists/);
+  await eventually(() => readdirSync(backups).some((name) => name.endsWith('.snapshot')), { what: 'a backup' });
+  await cluster.stop('n1');
+  rmSync(cluster.node('n1').dataDirectory, { recursive: true });
+  await cluster.restart('n1');
+  const sign = await signOf(cluster);
+  t.regex(sign, /\.snapshot is a backup of it/);
+
+  const preview = await bootstrap('--dry-run', '--json');
+  t.deepEqual(JSON.parse(preview.stdout), { controllers: ['n1'], signs: [sign], clusterId: null });
+  t.regex((await bootstrap('--yes')).stderr, /not-confirmed/);
+  const { code, stdout, stderr } = await bootstrap('--yes', '--i-understand', cluster.name, '--json');
+  t.is(code, 0, stderr);
+  t.false([null, earlierId].includes(JSON.parse(stdout).clusterId));
+  await cluster.end();
+});

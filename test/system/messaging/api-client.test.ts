@@ -1,0 +1,218 @@
+/** The client against a leader that is played by the test, on a real nats-server. */
+import test from 'ava';
+import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
+import type { ForeignConnection } from '../../../messaging/api-client.js';
+import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { median } from '../../bench/measure.js';
+import { startNatsServer } from '../../support/nats.js';
+import { runQuorate } from '../../support/process.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = 'test';
+/** After six attempts no wait is shorter than this; see `retryWaitMaxMs`, of which a half is drawn. */
+const shortestLateWaitMs = 125;
+const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
+
+test('with `retry: false`, a request is sent once, however long its timeout is', async (t) => {
+  const connection = await openConnection({ servers: [(await startNatsServer()).url], name: 'client' });
+  t.teardown(() => connection.close());
+  let attempts = 0;
+  const options = { retry: false, timeoutMs: 3_600_000, onRetry: () => void attempts++ };
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  await t.throwsAsync(client.request('members.list', {}, options), { code: 'no-responders' });
+  t.is(attempts, 1);
+});
+
+test('a client that waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
+  const server = await startNatsServer();
+  const [connection, leader] = await Promise.all([
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
+  ]);
+  const subjects = subjectsOf(cluster);
+  let requests = 0;
+  let isLeading = false;
+  const ids = new Set<string>();
+  leader.subscribe(subjects.apiTo('leader'), {
+    callback: (_error, message) => {
+      requests += 1;
+      ids.add((message.json() as { requestId: string }).requestId);
+      const error = new QuorateError(isLeading ? 'not-found' : 'transferring').toWire();
+      message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
+    },
+  });
+  await leader.flush();
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  const waited: number[] = [];
+  for (let time = 0; time < 5; time += 1) {
+    [requests, isLeading] = [0, false];
+    ids.clear();
+    const refused = t.throwsAsync(client.request('operation.get', { id: operation }, { timeoutMs: 30_000 }));
+    await eventually(() => requests >= 6, { what: 'six attempts', intervalMs: 1 });
+    isLeading = true;
+    const requestsBefore = requests;
+    const announcedAt = performance.now();
+    leader.publish(subjects.event('cluster.leadership.gained'), leadershipGained(time));
+    const error = await refused;
+    waited.push(performance.now() - announcedAt);
+    t.is((error as QuorateError | undefined)?.code, 'not-found', 'the answer of the new leader');
+    t.is(requests - requestsBefore, 1, 'once more, and not twice');
+    t.is(ids.size, 1);
+  }
+  // Most of them: one that was not waiting yet, or a machine that paused, says nothing.
+  t.true(median(waited) < shortestLateWaitMs / 2, `waited ${waited.map(Math.round).join(', ')} ms`);
+  await Promise.all([connection.close(), leader.close()]);
+  await server.stop();
+});
+
+test('a last attempt that the deadline cuts short does not hide why the earlier ones failed', async (t) => {
+  const server = await startNatsServer();
+  const connection = await openConnection({ servers: [server.url], name: 'client' });
+  let requests = 0;
+  connection.subscribe(subjectsOf(cluster).apiTo('leader'), {
+    callback: (_error, message) => {
+      requests += 1;
+      const error = new QuorateError('transferring').toWire();
+      if (requests === 1) message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
+    },
+  });
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  // On a busy machine even the first answer may come too late.
+  const tellsTheRefusal = async (): Promise<boolean> => {
+    requests = 0;
+    const asked = client.request('operation.get', { id: operation }, { timeoutMs: 400 });
+    const code = await asked.then(String, (error: QuorateError) => error.code);
+    return requests > 1 && code === 'transferring';
+  };
+  await t.notThrowsAsync(eventually(tellsTheRefusal, { what: 'the refusal instead of a timeout', timeoutMs: 10_000 }));
+  await connection.close();
+  await server.stop();
+});
+
+const leadershipGained = (term: number): string =>
+  JSON.stringify({
+    v: 1,
+    event_src_id: 'n1',
+    event_id: `gained-${term}`,
+    timestamp: new Date().toISOString(),
+    namespace: 'cluster',
+    eventType: 'leadership.gained',
+    term,
+  });
+
+test('a request that a leader has is sent again only if it gets no answer, not because of an event', async (t) => {
+  const server = await startNatsServer();
+  const [connection, leader] = await Promise.all([
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
+  ]);
+  const subjects = subjectsOf(cluster);
+  const asked: string[] = [];
+  let answers = false;
+  leader.subscribe(subjects.apiTo('leader'), {
+    callback: (_error, message) => {
+      asked.push((message.json() as { requestId: string }).requestId);
+      const error = new QuorateError('not-found').toWire();
+      if (answers) message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
+    },
+  });
+  await leader.flush();
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  const refused = t.throwsAsync(client.request('operation.get', { id: operation }, { timeoutMs: 30_000 }));
+  await eventually(() => asked.length === 1, { what: 'the request', intervalMs: 1 });
+  for (const text of ['', '{}', 'broken', leadershipGained(0).replace('"term":0', '"term":"x"')])
+    leader.publish(subjects.event('cluster.leadership.gained'), text);
+  await leader.flush();
+  await connection.flush();
+  t.is(asked.length, 1);
+  answers = true;
+  // The one that had the request leads no more, and what it was asked is asked of the next one.
+  leader.publish(subjects.event('cluster.leadership.gained'), leadershipGained(2));
+  await refused;
+  t.is(asked.length, 2);
+  t.is(new Set(asked).size, 1);
+  await Promise.all([connection.close(), leader.close()]);
+  await server.stop();
+});
+
+test('a change that got no answer may have been made: the error says so, and names the command that shows it', async (t) => {
+  const server = await startNatsServer();
+  const leader = await openConnection({ servers: [server.url], name: 'leader' });
+  const asked = new Set<string>();
+  leader.subscribe(subjectsOf(cluster).apiTo('leader'), {
+    callback: (_error, message) => void asked.add((message.json() as { requestId: string }).requestId),
+  });
+  await leader.flush();
+  const reach = ['--nats', server.url, '--cluster', cluster, '--timeout', '2s'];
+  const { code, stderr } = await runQuorate(['model', 'create', 'service', '--name', 'perhaps', ...reach]);
+  const [id] = asked;
+  t.is(code, 1);
+  t.regex(stderr, /may still have been carried out/);
+  t.true(stderr.includes('`quorate model get service perhaps`'), stderr);
+  t.true(stderr.includes(`--request-id ${id}`), stderr);
+  const read = await runQuorate(['model', 'get', 'service', 'perhaps', ...reach]);
+  t.notRegex(read.stderr, /may have been/);
+  await leader.close();
+  await server.stop();
+});
+
+test('an attempt gets more time only after one without an answer, not after a refusal during an election', async (t) => {
+  const answers = ['not-leader', 'transferring', 'none', 'not-leader', 'none', 'done'];
+  const timeouts: (number | undefined)[] = [];
+  const connection: ForeignConnection = {
+    async request(subject, _payload, options) {
+      timeouts.push(options?.timeout);
+      const answer = answers.shift();
+      if (answer === 'none') throw Object.assign(new Error('timeout'), { name: 'TimeoutError' });
+      const refusal = { ok: false, node: 'n1', error: { code: answer, message: 'not now', remedy: 'Wait.' } };
+      const response = { v: 1, ...(answer === 'done' ? { ok: true, node: 'n1', result: {} } : refusal) };
+      return { subject, json: <T>() => response as T };
+    },
+    requestMany: () => Promise.reject(new Error('not needed')),
+    subscribe: () => ({ unsubscribe: () => undefined }),
+    async *status() {},
+  };
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  await client.request('model.create', { kind: 'service', name: 'new' }, { timeoutMs: 60_000 });
+  t.deepEqual(timeouts, [600, 600, 600, 1_200, 1_200, 2_400]);
+});
+
+test('of a command that makes several changes, the error names the id with which the whole command is repeated', async (t) => {
+  const details = { mayBeDone: true };
+  const answering: Pick<ApiClient, 'request'> = {
+    request: (_verb, _params, { requestId } = {}) =>
+      requestId === 'command-1'
+        ? Promise.resolve({} as never)
+        : Promise.reject(new QuorateError('timeout', undefined, { details })),
+  };
+  const client = withRequestIds(answering as ApiClient, 'command-1');
+  await client.request('model.create', { kind: 'service', name: 'first' });
+  const error = await t.throwsAsync(client.request('model.create', { kind: 'service', name: 'second' }));
+  t.true(error instanceof QuorateError && error.remedy?.includes('--request-id command-1`'));
+});
+
+test('a long request is sent once, and not again while a controller works on it', async (t) => {
+  const server = await startNatsServer();
+  const [connection, leader] = await Promise.all([
+    openConnection({ servers: [server.url], name: 'client' }),
+    openConnection({ servers: [server.url], name: 'leader' }),
+  ]);
+  let requests = 0;
+  leader.subscribe(subjectsOf(cluster).apiTo('leader'), {
+    callback: (_error, message) => {
+      requests += 1;
+      const error = new QuorateError('not-found').toWire();
+      // Longer than an ordinary attempt, and than the client is willing to ask.
+      setTimeout(() => message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error })), 3_000);
+    },
+  });
+  await leader.flush();
+  const client = createApiClient({ connection, cluster, from: 'test', timeoutMs: 500 });
+  await t.throwsAsync(client.request('operation.plan', { workflow: 'migrate' }), { message: /does not exist/ });
+  t.is(requests, 1);
+  await Promise.all([connection.close(), leader.close()]);
+  await server.stop();
+});

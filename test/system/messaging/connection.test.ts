@@ -1,0 +1,112 @@
+/** Connecting to a real nats-server in every way that it can ask for, and being refused by it. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { nkeys } from 'nats';
+import { QuorateError } from '../../../messaging/errors.js';
+import { type ConnectionOptions, openConnection } from '../../../messaging/nats/connection.js';
+import { connectNats } from '../../../messaging/nats/legacy-v2-connection.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { startNatsServer } from '../../support/nats.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { createAccount } from './accounts.js';
+
+const certificates = path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates');
+const certificate = (name: string): string => path.join(certificates, name);
+
+/** The deprecated connection takes the same options, so each case is tried with both. */
+async function outcomeOf(options: Omit<ConnectionOptions, 'name'>): Promise<string> {
+  const outcomes = new Set<string>();
+  for (const connect of [openConnection, connectNats]) {
+    try {
+      const connection = await connect({ name: 'test', connectTimeoutMs: 20_000, ...options });
+      await connection.rtt();
+      await connection.close();
+      outcomes.add('connected');
+    } catch (error) {
+      outcomes.add(error instanceof QuorateError ? error.code : String(error));
+    }
+  }
+  return [...outcomes].join(' and ');
+}
+
+test('a user and a password', async (t) => {
+  const { url } = await startNatsServer({ config: 'authorization { user: "ann", password: "secret" }' });
+  t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'secret' }), 'connected');
+  t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'wrong' }), 'nats-refused');
+  t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
+});
+
+test('the first server of the list, for who wants them in order', async (t) => {
+  const [own, other] = [await startNatsServer(), await startNatsServer()];
+  for (let attempt = 0; attempt < 12; attempt += 1) {
+    const connection = await openConnection({ name: 'test', servers: [own.url, other.url], inOrder: true });
+    t.is(`nats://${connection.getServer()}`, own.url);
+    await connection.close();
+  }
+});
+
+test('a token', async (t) => {
+  const { url } = await startNatsServer({ config: 'authorization { token: "t0ken" }' });
+  t.is(await outcomeOf({ servers: [url], token: 't0ken' }), 'connected');
+  t.is(await outcomeOf({ servers: [url], token: 'other' }), 'nats-refused');
+  t.is(await outcomeOf({ servers: [url], token: 'other', waitForServer: true }), 'nats-refused');
+});
+
+test('the connection of release 0.1.0 has its services and JetStream', async (t) => {
+  const { url } = await startNatsServer({ config: `jetstream { store_dir: "${temporaryDirectory('streams')}" }` });
+  const connection = await connectNats({ servers: [url], name: 'test' });
+  const patient = { timeout: 30_000 };
+  const service = await connection.services.add({ name: 'echo', version: '1.0.0' });
+  service.addEndpoint('echo', (_error, message) => void message.respond(message.data));
+  t.is((await connection.request('echo', 'hello', patient)).string(), 'hello');
+  const manager = await connection.jetstreamManager(patient);
+  await manager.streams.add({ name: 'orders', subjects: ['orders'] });
+  t.like(await connection.jetstream(patient).publish('orders', 'one'), { stream: 'orders', seq: 1 });
+  await connection.close();
+});
+
+test('an NKey, from a file that holds its seed', async (t) => {
+  const pair = nkeys.createUser();
+  const { url } = await startNatsServer({ config: `authorization { users: [ { nkey: ${pair.getPublicKey()} } ] }` });
+  const nkeySeedFile = path.join(temporaryDirectory('nkey'), 'seed');
+  writeFileSync(nkeySeedFile, `${new TextDecoder().decode(pair.getSeed())}\n`, { mode: 0o600 });
+  t.is(await outcomeOf({ servers: [url], nkeySeedFile }), 'connected');
+  const stranger = path.join(temporaryDirectory('nkey'), 'seed');
+  writeFileSync(stranger, nkeys.createUser().getSeed());
+  t.is(await outcomeOf({ servers: [url], nkeySeedFile: stranger }), 'nats-refused');
+  t.is(await outcomeOf({ servers: [url], nkeySeedFile: '/there/is/none' }), 'invalid-config');
+});
+
+test('a creds file', async (t) => {
+  const account = createAccount();
+  const { url } = await startNatsServer({ config: account.config });
+  const credsFile = path.join(temporaryDirectory('creds'), 'user.creds');
+  writeFileSync(credsFile, account.creds(), { mode: 0o600 });
+  t.is(await outcomeOf({ servers: [url], credsFile }), 'connected');
+  t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
+});
+
+test('TLS, with a server that is checked and a client that must show who it is', async (t) => {
+  const tls = `tls { cert_file: "${certificate('server.pem')}", key_file: "${certificate('server.key')}", ca_file: "${certificate('ca.pem')}", verify: true }`;
+  const { port } = await startNatsServer({ config: tls });
+  const servers = [`tls://127.0.0.1:${port}`];
+  const own = { certFile: certificate('client.pem'), keyFile: certificate('client.key') };
+  t.is(await outcomeOf({ servers, tls: { caFile: certificate('ca.pem'), ...own } }), 'connected');
+  t.notRegex(
+    await outcomeOf({ servers, tls: { caFile: certificate('ca.pem') }, connectTimeoutMs: 2_000 }),
+    /connected/,
+    'a client without a certificate',
+  );
+  t.notRegex(await outcomeOf({ servers, tls: own }), /connected/, 'a server that nobody vouches for');
+});
+
+test('nobody there', async (t) => {
+  t.is(await outcomeOf({ servers: ['nats://127.0.0.1:1'] }), 'nats-unreachable');
+  const refused = { instanceOf: QuorateError, message: /connection refused/ };
+  await t.throwsAsync(openConnection({ name: 'test', servers: ['nats://127.0.0.1:1'], waitMs: 2_000 }), refused);
+  // Too long for a name, so no name server is asked.
+  const nowhere = `nats://${'x'.repeat(64)}.invalid:4222`;
+  const unknown = { instanceOf: QuorateError, message: /host name is not found/ };
+  await t.throwsAsync(openConnection({ name: 'test', servers: [nowhere], waitMs: 2_000 }), unknown);
+});

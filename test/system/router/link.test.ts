@@ -1,0 +1,78 @@
+/** Answers that reach a router while its process stands still. */
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import test from 'ava';
+import * as z from 'zod';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { realClock } from '../../../messaging/router/clock.js';
+import { RouterLink } from '../../../messaging/router/link.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { startNatsServer } from '../../support/nats.js';
+import { clusterName } from './support/fake-cluster.js';
+
+const answerSchema = z.object({ ok: z.literal(true) });
+const nothing = (): void => undefined;
+
+async function connectedLink(url: string): Promise<RouterLink> {
+  const { promise, resolve } = Promise.withResolvers<unknown>();
+  const link = new RouterLink({
+    cluster: clusterName,
+    router: 'r1',
+    connection: {},
+    servers: () => [[url]],
+    clock: realClock,
+    handlers: {
+      connected: resolve,
+      disconnected: nothing,
+      unreachable: nothing,
+      change: nothing,
+      endpoints: nothing,
+      direct: nothing,
+      undecodable: nothing,
+      failed: nothing,
+    },
+  });
+  link.start();
+  await promise;
+  return link;
+}
+
+/** Blocks this thread; messages arrive and wait. */
+function standStill(forMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
+}
+
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+test('an answer that came while the router stood still counts as in time, however long that was', async (t) => {
+  const nats = await startNatsServer();
+  const answerer = new Worker(new URL('./support/answering-worker.js', import.meta.url), { workerData: nats.url });
+  await once(answerer, 'message');
+  const link = await connectedLink(nats.url);
+  const timeoutMs = 1_000;
+  const answer = link.request('hello', {}, answerSchema, timeoutMs);
+  // Until the question has left.
+  for (let turns = 0; turns < 5; turns += 1) await turn();
+  standStill(2 * timeoutMs);
+  t.deepEqual(await answer, { ok: true });
+
+  answerer.postMessage('end');
+  await once(answerer, 'exit');
+  t.is(await link.request('hello', {}, answerSchema, 50), null, 'nobody is there any more');
+  await link.close();
+  await nats.kill();
+});
+
+test('a request that is not answered in time is given up', async (t) => {
+  const nats = await startNatsServer();
+  const link = await connectedLink(nats.url);
+  // A subscriber receives the request, and does not answer.
+  const silent = await openConnection({ servers: [nats.url], name: 'silent' });
+  silent.subscribe(subjectsOf(clusterName).routerRequests('hello'), { callback: nothing });
+  await silent.flush();
+  const beganAt = performance.now();
+  t.is(await link.request('hello', {}, answerSchema, 100), null);
+  t.true(performance.now() - beganAt < 30_000);
+  await Promise.all([link.close(), silent.close()]);
+  await nats.kill();
+});

@@ -1,0 +1,78 @@
+/**
+ * The router in Python, written from docs/routers.md with its standard library alone, holds what the controllers hold.
+ * promises-counted.test.ts takes it through a killed leader and a restore.
+ */
+import test from 'ava';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { startCluster } from '../../support/cluster.js';
+import { eventually, patiently } from '../../support/wait.js';
+import { hasPython, startPythonRouter } from './support/python.js';
+
+(hasPython ? test : test.skip)('through a pause, a migration and a lost connection', async (t) => {
+  t.timeout(180_000);
+  const cluster = await startCluster({ standalone: true });
+  const create = (id: string) =>
+    cluster.api.request('model.create', {
+      kind: 'service',
+      id,
+      name: `Türöffner "${id}" 東 \\`,
+      tags: { site: 'Zürich' },
+    });
+  await create('before');
+  const router = await startPythonRouter(cluster);
+  const holdsTheSame = async (what: string): Promise<void> => {
+    await router.holdsTheModel();
+    t.pass(what);
+  };
+  await holdsTheSame('what was there');
+  await create('event');
+  await holdsTheSame('what came as an event');
+  router.process.pause();
+  for (let number = 0; number < 20; number += 1) await create(`paused-${number}`);
+  router.process.resume();
+  await holdsTheSame('what came while it hung');
+  // Verified by what each router reports of its model.
+  const { startedAt, finishedAt } = await cluster.run({ workflow: 'migrate' });
+  t.log(`migrated in ${(finishedAt ?? 0) - startedAt} ms`);
+  await create('migrated');
+  await holdsTheSame('the new history');
+
+  await cluster.nats.restart();
+  await create('restarted');
+  await holdsTheSame('what came after the connection was gone');
+  const view = await eventually(
+    async () =>
+      (await cluster.api.request('routers.list', {})).routers.find(({ id, inSync }) => id === 'snake' && inSync),
+    { what: 'the controllers to see it in sync' },
+  );
+  t.is(view.position?.indexType, 'raft');
+
+  // A message of an unknown version, and an alert that is none, get a refusal that says so.
+  const subjects = subjectsOf(cluster.name);
+  const other = await openConnection({
+    servers: [cluster.natsUrl],
+    name: 'other',
+    inbox: subjects.inbox('router', 'other'),
+  });
+  const codeOf = async (verb: 'sync' | 'alert', body: object): Promise<unknown> => {
+    const answer = await other.request(
+      subjects.routerRequest('other', verb),
+      JSON.stringify({ router: 'other', ...body }),
+      patiently,
+    );
+    return (answer.json() as { readonly error?: { readonly code: string } }).error?.code;
+  };
+  const alert = { v: 1, id: '12345678', code: 'x', severity: 'info', message: '', details: [] };
+  t.is(await codeOf('sync', { v: 9, want: { what: 'model', cursor: null } }), 'unsupported-version');
+  t.is(await codeOf('alert', { ...alert, v: 9 }), 'unsupported-version');
+  t.is(await codeOf('alert', { ...alert, id: '12345', severity: 'fatal' }), 'invalid-request');
+  t.is(await codeOf('alert', alert), undefined);
+  await other.close();
+
+  await router.process.stop();
+  await eventually(async () => !(await cluster.api.request('routers.list', {})).routers.some(({ online }) => online), {
+    what: 'its goodbye to be heard',
+  });
+  await cluster.end();
+});

@@ -1,0 +1,40 @@
+/** A controller's connections go back to its own NATS server when that is there again: one after the other. */
+import test from 'ava';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { returnHome } from '../../../node/server/start/home-server.js';
+import { startNatsServer } from '../../support/nats.js';
+import { eventually } from '../../support/wait.js';
+
+test('connections return to their own server, one at a time, each after leadership was handed over', async (t) => {
+  const [own, other] = [await startNatsServer(), await startNatsServer()];
+  const servers = [own.url, other.url];
+  const connect = () =>
+    openConnection({ servers, name: 'test', inOrder: true, waitForServer: true, provenEveryMs: 50 });
+  const connections = { control: await connect(), bulk: await connect(), service: await connect() };
+  const places = (): readonly string[] => Object.values(connections).map((each) => `nats://${each.getServer()}`);
+  const away = (): number => places().filter((place) => place === other.url).length;
+  t.deepEqual(places(), [own.url, own.url, own.url]);
+
+  const handedOverWith: number[] = [];
+  const returned: string[] = [];
+  void returnHome({
+    connections,
+    server: own.url,
+    probe: async () => await (await openConnection({ servers: [own.url], name: 'probe' })).close(),
+    handOver: async () => void handedOverWith.push(away()),
+    onReturn: (name) => returned.push(name),
+    lookEveryMs: 200,
+  });
+  await own.kill();
+  await eventually(() => away() === 3, { what: 'all to be on the other server' });
+  t.deepEqual(returned, [], 'nobody is there to return to');
+  await own.restart();
+  await eventually(() => away() === 0 && returned.length === 3, { what: 'all to be back' });
+  t.deepEqual(handedOverWith, [3, 2, 1]);
+  t.deepEqual(returned, ['control', 'bulk', 'service']);
+  for (const connection of Object.values(connections))
+    await eventually(async () => (await connection.rtt()) >= 0, { what: 'an answer on the new connection' });
+  t.deepEqual(places(), [own.url, own.url, own.url]);
+
+  await Promise.all(Object.values(connections).map((connection) => connection.close()));
+});

@@ -1,0 +1,79 @@
+/** The advice and the marks of a controller that is out of service. test/system/e2e tests the behaviour: damage, recover. */
+
+import { join } from 'node:path';
+import test from 'ava';
+import { QuorateError } from '../../../messaging/errors.js';
+import { systemClock } from '../../../node/cluster/clock.js';
+import { writeWhenRoom } from '../../../node/cluster/disk/full-disk.js';
+import { initialConfiguration } from '../../../node/raft/index.js';
+import { Alarms } from '../../../node/server/publish/alarms.js';
+import { LostPast } from '../../../node/server/watch/lost-past.js';
+import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isReadable = true): string {
+  const clock = { now: () => 0, monotonicMs: () => 0, after: () => () => undefined, every: () => () => undefined };
+  const alarms = new Alarms(clock, () => undefined);
+  const meta = metaAt(5);
+  const lostPast = new LostPast({
+    nodeId: 'n1',
+    dataDirectory: '/var/my data',
+    clock,
+    alarms,
+    log: { info: () => undefined, warn: () => undefined, error: () => undefined },
+    events: { cluster: () => undefined },
+    storage: {
+      raft: {
+        lastIndex: () => 5,
+        markRemoved: () => undefined,
+        markDamaged: () => undefined,
+        notes: () => ({}),
+        note: () => undefined,
+      },
+      model: {
+        meta: () => {
+          if (!isReadable) throw new QuorateError('damaged');
+          return { ...meta, configuration: initialConfiguration(voters), position: { ...meta.position, indexType } };
+        },
+      },
+    },
+  });
+  lostPast.outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
+  return alarms.list()[0]?.remedy ?? '';
+}
+
+test('one of several voters is replaced', (t) => {
+  for (const remedy of [remedyOf(['n1', 'n2', 'n3'], 'raft'), remedyOf(['n1'], 'raft', false)])
+    t.regex(remedy, /`quorate reset --data-dir '\/var\/my data'`.*`quorate members replace n1 NEW`/);
+});
+
+test('where nobody else holds the model there is nobody to replace it, and nothing is made blank before it was looked at', (t) => {
+  for (const remedy of [remedyOf(['n1'], 'raft'), remedyOf(['n1', 'n2', 'n3'], 'legacy')]) {
+    t.regex(remedy, /`quorate doctor --data-dir '\/var\/my data'`/);
+    t.notRegex(remedy, /members replace|reset/);
+  }
+});
+
+test('a mark that met a full disk is written when there is room', (t) => {
+  const due: (() => void)[] = [];
+  const after = (_delayMs: number, call: () => void) => {
+    due.push(call);
+    return () => undefined;
+  };
+  let attempts = 0;
+  writeWhenRoom({ ...systemClock, after }, () => {
+    attempts += 1;
+    if (attempts < 3) throw new QuorateError('storage-full');
+  });
+  for (const call of due) call();
+  t.is(attempts, 3);
+});
+
+test('a member counts as left behind even if its mark could not be written', (t) => {
+  const store = new SqliteRaftStore(join(temporaryDirectory(), 'raft.db'));
+  store.close();
+  const mark = { by: 'n2', index: 3, leftBehindBy: { id: 'newer', epoch: 1_001 } };
+  t.throws(() => store.markRemoved(mark));
+  t.deepEqual(store.removedMark(), mark);
+});

@@ -1,0 +1,139 @@
+/** When the leader compares the members' models, and how long a difference is remembered. */
+import test from 'ava';
+import type { NodeStatus } from '../../../messaging/index.js';
+import { type Clock, systemClock } from '../../../node/cluster/clock.js';
+import { hasDiverged } from '../../../node/server/leader/diverged-log.js';
+import { ModelWatch, type ModelWatchOptions } from '../../../node/server/leader/model-comparison.js';
+import { createLog } from '../../../node/server/log/index.js';
+import { Alarms } from '../../../node/server/publish/alarms.js';
+import type { Notes } from '../../../node/storage/index.js';
+import { VirtualClock } from '../../core/workflows/clock.js';
+import { nodeStatus } from '../../core/workflows/world.js';
+
+const members = ['n1', 'n2', 'n3'];
+
+function statusOf(node: string, { incarnation = 1, alarm = '', role = 'follower' } = {}): NodeStatus {
+  const alarms = alarm === '' ? [] : [{ code: alarm, severity: 'error', message: alarm, remedy: '', since: 0 }];
+  const changes = { incarnation, alarms, held: { entities: 1 }, raft: { role, leader: 'n1' } };
+  return { ...nodeStatus(node, 'member', null), ...changes } as NodeStatus;
+}
+
+/** The watch of n1. `hashes` are the members' models; a member without one cannot be compared. */
+function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
+  const time = new VirtualClock();
+  const after: Clock['after'] = (delayMs, call) => {
+    let isWanted = true;
+    time.at(time.now() + delayMs, () => isWanted && call());
+    return () => {
+      isWanted = false;
+    };
+  };
+  const clock = { ...systemClock, after, monotonicMs: () => time.now() };
+  const alarms = new Alarms(clock, () => undefined);
+  const seen = { comparisons: 0 };
+  const watch = new ModelWatch({
+    clock,
+    alarms,
+    nodeId: 'n1',
+    everyMs: 600_000,
+    members: () => members,
+    log: createLog({ clock, write: () => undefined }),
+    events: { cluster: () => undefined } as unknown as ModelWatchOptions['events'],
+    notes: { notes: () => notes, note: (changes) => Object.assign(notes, changes) },
+    compare: async () => {
+      seen.comparisons++;
+      const groups = Map.groupBy(Object.keys(hashes), (node) => hashes[node] ?? '');
+      return {
+        position: statusOf('n1').position,
+        groups: [...groups].map(([sha256, nodes]) => ({ sha256, nodes })),
+        missing: members.filter((node) => !(node in hashes)).map((node) => ({ node, reason: 'away' })),
+      };
+    },
+  });
+  const hear = async (status: NodeStatus): Promise<void> => {
+    watch.heard(status);
+    await time.pass(1_000);
+  };
+  const isAlarmed = (): boolean => alarms.list().some(({ code }) => code === 'model-differs');
+  return { watch, time, notes, seen, hear, isAlarmed };
+}
+
+/** A leader that has compared equal models, after which the model of n3 has changed unseen. */
+async function afterUnseenChange() {
+  const hashes: Record<string, string> = { n1: 'a', n2: 'a', n3: 'a' };
+  const leader = watchOf(hashes);
+  for (const node of members) leader.watch.heard(statusOf(node));
+  leader.watch.start();
+  await leader.time.pass(60_000);
+  hashes['n3'] = 'b';
+  await leader.hear(statusOf('n3'));
+  return { ...leader, hashes };
+}
+
+test('a member that was restarted is compared at once, and only once', async (t) => {
+  const { hear, isAlarmed, seen } = await afterUnseenChange();
+  t.false(isAlarmed());
+  await hear(statusOf('n3', { incarnation: 2 }));
+  t.true(isAlarmed());
+  await hear(statusOf('n3', { incarnation: 2 }));
+  t.is(seen.comparisons, 2);
+});
+
+test('a member that returns is compared at once, and again if the comparison missed it', async (t) => {
+  const { watch, hear, isAlarmed, hashes } = await afterUnseenChange();
+  delete hashes['n3'];
+  watch.returned('n3');
+  await hear(statusOf('n3'));
+  t.false(isAlarmed());
+  hashes['n3'] = 'b';
+  await hear(statusOf('n3'));
+  t.true(isAlarmed());
+});
+
+test('a member with a lost past is compared when it has caught up; after a late vote, at once', async (t) => {
+  const filled = await afterUnseenChange();
+  await filled.hear(statusOf('n3', { alarm: 'past-lost' }));
+  t.false(filled.isAlarmed());
+  await filled.hear(statusOf('n3'));
+  t.true(filled.isAlarmed());
+  const late = await afterUnseenChange();
+  await late.hear(statusOf('n2', { alarm: 'voted-after-loss' }));
+  t.true(late.isAlarmed());
+});
+
+test('a difference outlasts an election and a restart, until the next leader has taken it over', async (t) => {
+  const { watch, time, notes, isAlarmed } = await afterUnseenChange();
+  watch.compareNow();
+  await time.pass(1);
+  watch.stop();
+  t.true(isAlarmed());
+  const restarted = watchOf({}, notes);
+  await restarted.hear(statusOf('n2', { role: 'leader' }));
+  t.true(restarted.isAlarmed());
+  await restarted.hear(statusOf('n2', { role: 'leader', alarm: 'model-differs' }));
+  t.false(restarted.isAlarmed());
+});
+
+test('a new leader takes the alarm over, and ends it only when all members agree', async (t) => {
+  const hashes: Record<string, string> = { n1: 'a', n2: 'a' };
+  const { watch, time, hear, isAlarmed } = watchOf(hashes);
+  watch.start();
+  await hear(statusOf('n2', { alarm: 'model-differs' }));
+  t.true(isAlarmed());
+  hashes['n3'] = 'a';
+  await time.pass(30_000);
+  t.false(isAlarmed());
+});
+
+test('a follower has diverged if it has committed an entry that its leader lacks', (t) => {
+  const leader = { id: 'n1', term: 5, lastIndex: 12, commit: 11 };
+  const log = { term: (index: number) => (index < 5 ? undefined : index <= 8 ? 2 : 5) };
+  const diverged = (lastIndex: number, lastTerm: number, more = {}) =>
+    hasDiverged({ leader: 'n1', term: 5, lastIndex, lastTerm, commit: lastIndex, ...more } as never, leader, log);
+  t.true(diverged(13, 3), 'beyond the end');
+  t.true(diverged(10, 3), 'another entry at that index');
+  t.false(diverged(8, 2), 'only behind');
+  t.false(diverged(3, 1), 'behind the compaction point');
+  t.false(diverged(13, 3, { commit: 8 }), 'an uncommitted tail');
+  t.false(diverged(13, 6, { term: 6 }), 'this leader is outdated');
+});

@@ -1,0 +1,57 @@
+/** Only one controller begins a cluster of its own, however slow the others are. */
+import test from 'ava';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { Seat } from '../../../node/server/start/seat.js';
+import { startNatsServer } from '../../support/nats.js';
+import { nodeStatus } from '../../core/workflows/world.js';
+
+/** Time passes at once: no test waits for anybody's patience. */
+function hurriedClock() {
+  let now = 0;
+  const after = (delayMs: number, call: () => void): (() => void) => {
+    now += 1_000 * delayMs;
+    setImmediate(call);
+    return () => undefined;
+  };
+  return { now: () => now, monotonicMs: () => now, after, every: () => () => undefined };
+}
+
+test('the seat of the leader belongs to one controller', async (t) => {
+  const nats = await startNatsServer();
+  const connect = async (name: string) => {
+    const connection = await openConnection({ servers: [nats.url], name, noEcho: true });
+    t.teardown(() => connection.close());
+    return connection;
+  };
+  const seatOf = async (nodeId: string) => {
+    const connection = await connect(nodeId);
+    const seat = new Seat({
+      connection,
+      subjects: subjectsOf('c'),
+      nodeId,
+      clock: hurriedClock(),
+      status: () => ({ ...nodeStatus(nodeId, 'starting', null), clusterId: null }),
+    });
+    seat.take();
+    await connection.flush();
+    return seat;
+  };
+  const first = await seatOf('n1');
+  await first.hold();
+  const second = await seatOf('n2');
+  await t.throwsAsync(second.hold(), { message: /^n1 is beginning a cluster of this name$/ });
+  second.release();
+  first.release();
+
+  const hung = await connect('n3');
+  const silence = hung.subscribe('quorate.c.api.leader.*.status.get', { callback: () => undefined });
+  await hung.flush();
+  const fourth = await seatOf('n4');
+  await t.throwsAsync(fourth.hold(), { message: /and does not answer$/ });
+  silence.unsubscribe();
+  await hung.flush();
+  await fourth.hold();
+  await t.throwsAsync((await seatOf('n4')).hold(), { message: /^another controller named n4 is starting$/ });
+  await nats.stop();
+});

@@ -1,0 +1,89 @@
+/** The status board keeps the newest life of each controller, and notices two processes under one id. */
+import test from 'ava';
+import type { NodeStatus } from '../../../messaging/index.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { StatusBoard } from '../../../node/server/watch/status-board.js';
+import { nodeStatus } from '../../core/workflows/world.js';
+
+function board(now = () => 0, isReplaced?: (status: NodeStatus) => boolean) {
+  const given = {
+    connection: undefined as never,
+    subjects: subjectsOf('test'),
+    nodeId: 'a',
+    onMismatch: () => undefined,
+    onTwin: () => undefined,
+    isReplaced,
+  };
+  return new StatusBoard({ ...given, clock: { monotonicMs: now } as never });
+}
+
+/** `life`: how often its directory was opened, and when the process began. */
+function says(life: { readonly incarnation: number; readonly startedAt: number }, sequence: number) {
+  return { ...nodeStatus('x', 'blank', null), ...life, sequence };
+}
+const strays = (heard: StatusBoard) => heard.get('x')?.strays ?? 0;
+
+test('a restart is one process after the other, and a late word of the first is no second process', (t) => {
+  const heard = board();
+  heard.note(says({ incarnation: 1, startedAt: 100 }, 7));
+  heard.note(says({ incarnation: 2, startedAt: 200 }, 1));
+  heard.note(says({ incarnation: 1, startedAt: 100 }, 8));
+  for (const sequence of [2, 3, 4]) heard.note(says({ incarnation: 2, startedAt: 200 }, sequence));
+  t.is(strays(heard), 1);
+  t.is(heard.get('x')?.status.incarnation, 2);
+  heard.note(says({ incarnation: 3, startedAt: 300 }, 1));
+  t.is(strays(heard), 0);
+});
+
+for (const [title, one, other] of [
+  ['each on a directory of its own', { incarnation: 1, startedAt: 100 }, { incarnation: 1, startedAt: 200 }],
+  ['the older one was opened more often', { incarnation: 5, startedAt: 100 }, { incarnation: 1, startedAt: 200 }],
+  ['the older one was opened less often', { incarnation: 1, startedAt: 100 }, { incarnation: 5, startedAt: 200 }],
+] as const) {
+  test(`two processes under one id are told apart: ${title}`, (t) => {
+    const heard = board();
+    for (const sequence of [1, 2, 3, 4]) {
+      heard.note(says(one, sequence));
+      heard.note(says(other, sequence));
+    }
+    t.true(strays(heard) > 1, String(strays(heard)));
+  });
+
+  for (const [left, ended] of [
+    [one, other],
+    [other, one],
+  ] as const) {
+    const which = left === one ? 'first' : 'second';
+    test(`when one of two processes has ended, the ${which} is heard alone: ${title}`, (t) => {
+      let now = 0;
+      const heard = board(() => now);
+      for (const sequence of [1, 2, 3, 4]) {
+        heard.note(says(ended, sequence));
+        heard.note(says(left, sequence));
+      }
+      for (let sequence = 5; sequence < 20; sequence += 1) {
+        now += 1_000;
+        heard.note(says(left, sequence));
+      }
+      t.is(strays(heard), 0);
+      t.like(heard.get('x'), { heardAtMs: now, status: left });
+    });
+  }
+}
+
+test('an old directory of an id that was joined again is heard, and does not stand in for the new member', (t) => {
+  const heard = board(undefined, ({ generation }) => generation === undefined);
+  const told: (number | undefined)[] = [];
+  heard.onStatus(({ generation }) => told.push(generation));
+  heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });
+  heard.note(says({ incarnation: 9, startedAt: 900 }, 1));
+  t.deepEqual(told, [1, undefined]);
+  t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
+});
+
+test('the directory that joined under a removed id replaces the old one at once, even if its clock is behind', (t) => {
+  const heard = board();
+  heard.note(says({ incarnation: 9, startedAt: 900 }, 1));
+  heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });
+  t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
+});

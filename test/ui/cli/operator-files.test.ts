@@ -1,0 +1,231 @@
+/** The contents of contexts, the support bundle and the manual page, none of which may hold a secret. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import test from 'ava';
+import { withoutSecrets } from '../../../console/cli/commands/cluster/support-bundle.js';
+import { renderMan } from '../../../console/cli/commands/help/man.js';
+import { commands, root } from '../../../console/cli/commands/index.js';
+import { chooseContext, readContexts, withContext } from '../../../console/cli/config/contexts.js';
+import { tarOf } from '../../../console/cli/output/tar.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { callQuorate } from '../../support/cli.js';
+import { startNatsServer } from '../../support/nats.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+const nowhere = 'nats://127.0.0.1:1';
+
+function home() {
+  const directory = temporaryDirectory('contexts');
+  const file = path.join(directory, 'quorate', 'contexts.yaml');
+  const run = (...args: readonly string[]) =>
+    callQuorate(args, { env: { XDG_CONFIG_HOME: directory }, cwd: directory });
+  return { directory, file, run };
+}
+
+test.serial('a context is added, used, listed and removed; its file is for its owner alone', async (t) => {
+  const { file, run } = home();
+  const added = await run(
+    'context',
+    'add',
+    'prod',
+    '--nats',
+    `${nowhere},nats://127.0.0.1:2`,
+    '--cluster',
+    'prod',
+    '--creds-file',
+    'a.creds',
+  );
+  t.is(added.code, 0, added.stderr);
+  t.is(statSync(file).mode & 0o777, 0o600);
+  t.is((await run('context', 'add', 'prod', '--cluster', 'x')).code, 2);
+  t.is((await run('context', 'add', 'test', '--cluster', 'test', '--nats', nowhere)).code, 0);
+  const contexts = readContexts(file);
+  t.is(contexts.current, 'prod', 'the first is in use at once');
+  t.true(path.isAbsolute(String(contexts.byName['prod']?.credsFile)));
+  t.is((await run('context', 'use', 'test')).code, 0);
+  const { stdout } = await run('context', 'list', '--json');
+  t.is((JSON.parse(stdout) as { current: string }).current, 'test');
+  t.is((await run('context', 'remove', 'test')).code, 0);
+  t.is(readContexts(file).current, null);
+  const unknown = await run('status', '--context', 'prd');
+  t.is(unknown.code, 2);
+  t.regex(unknown.stderr, /Did you mean "prod"/);
+});
+
+test.serial(
+  'the context in use counts where no config file is there, a named one in any case, and a flag before both',
+  async (t) => {
+    const { directory, run } = home();
+    await run('context', 'add', 'one', '--nats', 'nats://127.0.0.1:3', '--cluster', 'one');
+    await run('context', 'add', 'two', '--nats', 'nats://127.0.0.1:5', '--cluster', 'two');
+    const asked = async (...args: readonly string[]) =>
+      (await run('status', '--timeout', '200ms', ...args)).stderr.match(/127\.0\.0\.1:\d/)?.[0];
+    t.is(await asked(), '127.0.0.1:3');
+    t.is(await asked('--context', 'two'), '127.0.0.1:5');
+    t.is(await asked('--context', 'two', '--nats', 'nats://127.0.0.1:7'), '127.0.0.1:7');
+    writeFileSync(path.join(directory, 'quorate.yaml'), 'nats: nats://127.0.0.1:9\n');
+    t.is(await asked(), '127.0.0.1:9');
+    t.regex((await run('context', 'use', 'two')).stderr, /quorate\.yaml takes precedence .* --context two/);
+    t.is(await asked('--context', 'one'), '127.0.0.1:3');
+  },
+);
+
+test.serial('a change is not sent while a config file and the context in use name different clusters', async (t) => {
+  const { directory, run } = home();
+  await run('context', 'add', 'prod', '--nats', 'nats://127.0.0.1:3', '--cluster', 'prod');
+  const create = async (...args: readonly string[]) =>
+    (await run('model', 'create', 'service', '--name', 'web', '--timeout', '200ms', ...args)).stderr;
+  const config = path.join(directory, 'quorate.yaml');
+  writeFileSync(config, 'cluster: staging\nnats: nats://127.0.0.1:5\n');
+  t.regex(await create(), /\.\/quorate\.yaml and the context in use, prod, name different clusters/);
+  t.regex(await create(), /--context prod for cluster prod at .*:3, or --cluster staging for cluster staging at .*:5/);
+  t.regex(await create('--context', 'prod'), /127\.0\.0\.1:3/);
+  t.regex(await create('--cluster', 'staging'), /127\.0\.0\.1:5/);
+  t.regex(await create('--config', 'quorate.yaml'), /127\.0\.0\.1:5/, 'the file was named');
+  writeFileSync(config, 'cluster: prod\nnats: nats://127.0.0.1:3\n');
+  t.regex(await create(), /cannot be reached|127\.0\.0\.1:3/, 'both say the same');
+  writeFileSync(config, 'console: { theme: light }\n');
+  t.regex(await create(), /127\.0\.0\.1:3/, 'a file that says nothing of the connection leaves the context in use');
+  const targetWith = async (args: readonly string[], env = {}) =>
+    (await callQuorate(['status', '--nats', nats.url, ...args], { env: { XDG_CONFIG_HOME: directory, ...env } }))
+      .stdout;
+  const nats = await startNatsServer();
+  t.regex(await targetWith([]), /cluster prod/);
+  t.regex(await targetWith(['--config', config]), /cluster default/, 'a named file sets the context aside');
+  t.regex(await targetWith([], { QUORATE_CONFIG: config }), /cluster default/);
+  t.regex(await targetWith(['--config', config, '--context', 'prod']), /cluster prod/);
+});
+
+test('the connection of a config file and that of a context are never mixed', (t) => {
+  const file = {
+    path: 'quorate.yaml',
+    title: './quorate.yaml',
+    context: null,
+    get: (key: string) => `${key} of the file`,
+    where: (key: string) => key,
+  };
+  const both = withContext(file, 'prod', { nats: [nowhere] }, 'contexts.yaml');
+  t.deepEqual(both.get('nats'), [nowhere]);
+  t.is(both.get('credsFile'), undefined, 'credentials for another cluster');
+  t.is(both.get('console.theme'), 'console.theme of the file');
+  t.is(chooseContext(undefined, 'nowhere.yaml'), null);
+});
+
+test('a file of contexts that holds a secret, or anything else that is not known, is refused', (t) => {
+  const { directory, file } = home();
+  mkdirSync(path.join(directory, 'quorate'));
+  for (const content of ['contexts: { a: { password: x } }', 'contexts: [', 'currant: a']) {
+    writeFileSync(file, content);
+    t.throws(() => readContexts(file), { instanceOf: QuorateError, message: /cannot be read/ }, content);
+  }
+});
+
+test('an archive is one that tar opens', (t) => {
+  const directory = temporaryDirectory('tar');
+  const file = path.join(directory, 'a.tar');
+  const content = Buffer.from('x'.repeat(1_300));
+  writeFileSync(
+    file,
+    tarOf(
+      [
+        { name: 'a/one.txt', content },
+        { name: 'a/empty', content: Buffer.alloc(0) },
+      ],
+      Date.now(),
+    ),
+  );
+  execFileSync('tar', ['-xf', file, '-C', directory]);
+  t.deepEqual(readFileSync(path.join(directory, 'a/one.txt')), content);
+  t.is(readFileSync(path.join(directory, 'a/empty')).length, 0);
+});
+
+test('text that looks like a credential is taken out, whichever file it stands in', (t) => {
+  const seed = 'SUAIBDPBAUTWCWBKIO6XHQNINK5FWJW4OHLXC3HQ2KFE4PEJUA44CNHTC4';
+  const text = `nats://ann:s3cret@host token=s3cret {"password":"s3cret"} ${seed} eyJ0eXAi.eyJqdGki.c2lnbg`;
+  const clean = withoutSecrets(text);
+  t.notRegex(clean, /s3cret|SUAI|eyJ/);
+  t.regex(clean, /\/\/\*\*\*@host/);
+  for (const secret of [
+    'quorate-enrol-1.eyJjbHVzdGVyIjoicHJvZCJ9',
+    '-----BEGIN EC PRIVATE KEY-----\nMHcCAQEE\n-----END EC PRIVATE KEY-----',
+    'authorization: Bearer s3cret',
+    `password = 's3 cret'`,
+    'password="s3cret',
+    String.raw`{"password":"s3\"cret"}`,
+  ])
+    t.notRegex(withoutSecrets(`before ${secret} after`), /cret|eyJ|MHc/, secret);
+});
+
+test('JSON stays valid when its secrets are taken out, also where a log quotes JSON', (t) => {
+  const logged = { message: 'refused {"token":"s3cret"}, password=s3cret', password: 's3cret', token: null, count: 3 };
+  t.deepEqual(JSON.parse(withoutSecrets(JSON.stringify(logged))), {
+    message: 'refused {"token":"***"}, password=***',
+    password: '***',
+    token: null,
+    count: 3,
+  });
+});
+
+test.serial('a bundle is made without a cluster too, says what is missing, and holds no secret', async (t) => {
+  const { directory, run } = home();
+  const log = path.join(directory, 'ctrl1.log');
+  writeFileSync(log, 'connected to nats://ann:s3cret@host\n');
+  const finished = await callQuorate(
+    [
+      'support-bundle',
+      '--nats',
+      nowhere,
+      '--user',
+      'ann',
+      '--timeout',
+      '200ms',
+      '--log',
+      log,
+      '-o',
+      'b.tar.gz',
+      '--json',
+    ],
+    { env: { XDG_CONFIG_HOME: directory, QUORATE_PASSWORD: 's3cret' }, cwd: directory },
+  );
+  t.is(finished.code, 0, finished.stderr);
+  const made = JSON.parse(finished.stdout) as { missing: { name: string }[]; path: string };
+  t.deepEqual(
+    made.missing.map(({ name }) => name),
+    ['nats'],
+  );
+  t.is(statSync(made.path).mode & 0o777, 0o600);
+  const text = gunzipSync(readFileSync(made.path)).toString('utf8');
+  t.notRegex(text, /s3cret/);
+  t.regex(text, /connected to/);
+  const configuration = /\{[^{}]*"nats"[\s\S]*?\n\}/.exec(text.slice(text.indexOf('configuration.json')))?.[0] ?? '';
+  t.like(JSON.parse(configuration), { password: '***', token: null });
+  t.is(
+    (await run('support-bundle', '--nats', nowhere, '--timeout', '200ms', '-o', 'b.tar.gz')).code,
+    2,
+    'never written over',
+  );
+});
+
+test('the manual page names every command and its options', (t) => {
+  const page = renderMan(root, commands);
+  for (const command of commands) {
+    if (command.execute === undefined) continue;
+    t.true(page.includes(`.SS quorate ${command.path.join(' ').replaceAll('-', '\\-')}`), command.path.join(' '));
+  }
+  t.false(page.split('\n').some((line) => line.startsWith("'")));
+});
+
+const withGroff = spawnSync('groff', ['--version']).status === 0 ? test : test.skip;
+
+withGroff('the manual page breaks no name of an option or variable, and groff has nothing to say about it', (t) => {
+  const input = renderMan(root, commands);
+  const { stdout, stderr } = spawnSync('groff', ['-man', '-Tutf8', '-rLL=60n', '-ww', '-P-cbou'], {
+    input,
+    encoding: 'utf8',
+  });
+  t.is(stderr, '');
+  t.regex(stdout, /QUORATE_READ_ONLY/);
+  t.notRegex(stdout, /\u2010$/m);
+});

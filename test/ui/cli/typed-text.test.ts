@@ -1,0 +1,129 @@
+/** Text fields keep the typed text, however YAML would read it. Fields for numbers and booleans still get those. */
+import { execFileSync } from 'node:child_process';
+import test from 'ava';
+import { parse } from 'yaml';
+import * as z from 'zod';
+import { parseSets } from '../../../console/cli/commands/model/model-input.js';
+import { parseDocuments } from '../../../console/presentation/entity-document.js';
+import { toJson, toYaml } from '../../../console/presentation/serialize.js';
+import { parseYaml } from '../../../console/typed-yaml.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { kinds } from '../../../messaging/kinds/index.js';
+import { specFields } from '../../../messaging/schemas/model.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
+
+test('an entity in YAML or JSON', (t) => {
+  const [document] = parseDocuments(
+    `id: 01\nname: 1.10\ntags: { iccid: 8949020000012345678, zip: 01067, on: True, none: null }
+spec: { externalId: 0815, cost: 5, disabled: True, roleAttributes: [007, a] }`,
+    'f',
+  );
+  t.like(document, {
+    id: '01',
+    name: '1.10',
+    tags: { iccid: '8949020000012345678', zip: '01067', on: 'True', none: null },
+    spec: { externalId: '0815', cost: 5, disabled: true, roleAttributes: ['007', 'a'] },
+  });
+  t.is(
+    parseDocuments('{"name":"a","tags":{"iccid":8949020000012345678}}', 'f')[0]?.tags?.['iccid'],
+    '8949020000012345678',
+  );
+});
+
+test('--set', (t) => {
+  const given = [
+    'externalId=0815',
+    'cost=5',
+    'disabled=true',
+    'serviceRoles=[#public, @s1]',
+    'identityRoles=#all',
+    'type=null',
+  ];
+  t.deepEqual(parseSets(given), {
+    externalId: '0815',
+    cost: 5,
+    disabled: true,
+    serviceRoles: ['#public', '@s1'],
+    identityRoles: ['#all'],
+    type: null,
+  });
+  t.deepEqual(parseSets(['roleAttributes=["a", "b"]', 'roleAttributes=[]']), { roleAttributes: [] });
+  const refused = t.throws(() => parseSets(['labels=[#a]']), { instanceOf: QuorateError });
+  t.regex(refused?.remedy ?? '', /key=\["one", "two"\]/);
+});
+
+test('a no-break space in the place of an ordinary one is named as the cause', (t) => {
+  t.throws(() => parseDocuments('name: a\ntags:\n\u00a0\u00a0site: b\n', 'web.yaml'), {
+    message: /web.yaml:3: this is a no-break space/,
+  });
+  t.is(parseDocuments('name: a\ntags: { note: "x:\u00a0y" }\n', 'web.yaml')[0]?.tags?.['note'], 'x:\u00a0y');
+});
+
+test('null, other forms of numbers and merge keys are read as YAML defines them', (t) => {
+  const [document] = parseDocuments(
+    'version: 0x2\ntags: { <<: { site: a, zone: b }, zone: c, x: NULL, y: Null, z: ~, hex: 0x10 }\nspec: { cost: 0x10 }',
+    'f',
+  );
+  t.deepEqual(document?.tags, { site: 'a', zone: 'c', x: null, y: null, z: null, hex: '0x10' });
+  t.like(document, { version: 2, spec: { cost: 16 } });
+  t.deepEqual(parseSets(['externalId=NULL', 'type=~', 'serviceRoles=Null', 'cost=0o17']), {
+    externalId: null,
+    type: null,
+    serviceRoles: null,
+    cost: 15,
+  });
+});
+
+test('YAML that would be misread is refused with its line', (t) => {
+  const bomb = Array.from({ length: 9 }, (_, at) => `a${at + 1}: &a${at + 1} [${`*a${at}, `.repeat(9)}]`).join('\n');
+  for (const [text, message] of [
+    ['spec:\n  serviceRoles: #db', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n    #db\n', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n    - "#a"\n    - #db', /^f:4: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: [\n    "#a",\n    #db\n  ]', /^f:2: YAML reads #db as a comment/],
+    ['tags:\n  color: #ff0000', /^f:2: YAML reads #ff0000 as a comment/],
+    ['name: Room #12', /^f:1: YAML reads #12 as a comment/],
+    ['name: a\ntags: &t {}\n---\nname: b\ntags: *t', /^f:5: \*t refers to no anchor/],
+    ['spec: &s { a: *s }', /^f:1: \*s refers to a value that contains it/],
+    ['name: a\nname: b', /^f:2: the key "name" is given twice/],
+    ['name: !secret a', /^f:1: the tag !secret is not supported/],
+    [`a0: &a0 x\n${bomb}`, /^f:1: .*alias count/],
+    [`spec: ${'['.repeat(20_000)}`, /^f:1: /],
+  ] as const)
+    t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));
+  const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
+  t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
+});
+
+test('written YAML and JSON mean the same to every reader, and do not control a terminal', (t) => {
+  const texts = ['yes', 'NO', 'on', '12:30', '1_000', '2026-01-02', '=', '<<', 'Null', '0o17', 'a\u202eb', '\u009b31m'];
+  const written = toYaml(texts);
+  for (const version of ['1.1', '1.2'] as const) t.deepEqual(parse(written, { version }), texts);
+  t.deepEqual(parseYaml(written), texts);
+  t.deepEqual(JSON.parse(toJson(texts)), texts);
+  t.regex(written + toJson(texts), /^[\n -~]*$/);
+});
+
+test('a shell reads a quoted word as it was', (t) => {
+  const words = ['a b', "it's", '$(x)`y`', '', '*', '~', '=ls', 'a\nb', "x\u202e\\y'\u001b[m"];
+  const quoted = words.map(shellWord).join(' ');
+  t.regex(quoted, /^[ -~]*$/);
+  t.deepEqual(
+    execFileSync('bash', ['-c', `printf '%s\\0' ${quoted}`], { encoding: 'utf8' })
+      .split('\0')
+      .slice(0, -1),
+    words,
+  );
+});
+
+test('the table of fields says what the kinds want', (t) => {
+  const wanted = (schema: z.ZodType): string => {
+    const { type = 'string' } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' });
+    return { array: 'texts', integer: 'number', boolean: 'boolean', string: 'text' }[String(type)] ?? String(type);
+  };
+  for (const { kind, fields } of kinds)
+    t.deepEqual(
+      specFields[kind],
+      Object.fromEntries(Object.entries(fields).map(([name, schema]) => [name, wanted(schema)])),
+    );
+});

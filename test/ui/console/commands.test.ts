@@ -1,0 +1,64 @@
+/** Every action of the console's palette also exists on the command line. */
+import test from 'ava';
+import { commands } from '../../../console/cli/commands/index.js';
+import { commandsOf } from '../../../console/state/actions/commands.js';
+import { size } from './fixtures.js';
+import { scenes } from './scenes.js';
+
+/** By the first word of what is typed into the palette. */
+const sameOnCommandLine: Readonly<Record<string, string>> = {
+  join: 'members join',
+  remove: 'members remove',
+  replace: 'members replace',
+  promote: 'members promote',
+  demote: 'members demote',
+  transfer: 'members transfer',
+  upgrade: 'upgrade',
+  migrate: 'migrate',
+  rollback: 'migrate',
+  adopt: 'routers adopt',
+  watch: 'operations watch',
+  resume: 'operations resume',
+  cancel: 'operations cancel',
+  snapshot: 'snapshot create',
+  verify: 'snapshot verify',
+  restore: 'restore',
+  create: 'model create',
+  edit: 'model edit',
+  delete: 'model delete',
+  changes: 'model history',
+  undo: 'model undo',
+  export: 'export',
+  import: 'import',
+};
+
+/** Commands that only navigate or change the view. */
+const ofTheScreens = [
+  ...[
+    'overview',
+    'members',
+    'routers',
+    'model',
+    'events',
+    'operations',
+    'attention',
+    'metrics',
+    'backups',
+    'history',
+    'context',
+    'add',
+  ],
+  ...['member', 'actions', 'mend', 'help', 'sort', 'pause', 'clear', 'theme', 'lock', 'unlock', 'quit'],
+];
+
+test('whatever the palette offers beside getting about has a command of its own', (t) => {
+  const offered = new Set(
+    Object.values(scenes).flatMap((make) => commandsOf(make(size)).map(({ id }) => id.split(' ')[0] ?? '')),
+  );
+  const known = new Set(commands.map(({ path }) => path.join(' ')));
+  t.deepEqual(
+    [...offered].filter((word) => !ofTheScreens.includes(word) && !known.has(sameOnCommandLine[word] ?? '')),
+    [],
+  );
+  t.true(offered.size > 25);
+});

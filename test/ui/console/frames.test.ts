@@ -1,0 +1,31 @@
+/** How often is drawn: at most thirty frames in any second, whatever is heard and pressed. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import test from 'ava';
+import { paceFrames } from '../../../console/screens/frames.js';
+
+const framesPerSecondMax = 30;
+
+for (const keyEveryMs of [1, 34, 40, 48, 55, 70, 100, 1_000]) {
+  test(`a key each ${keyEveryMs} ms while events pour in: never more than thirty frames in a second, and both are drawn`, async (t) => {
+    const drawn: { readonly at: number; readonly why: string }[] = [];
+    const frames = paceFrames((why) => drawn.push({ at: performance.now(), why }));
+    const timers = [setInterval(frames.heard, 1), setInterval(frames.acted, keyEveryMs)];
+    await sleep(2_500);
+    for (const timer of timers) clearInterval(timer);
+    frames.stop();
+    for (const [index, { at }] of drawn.entries()) {
+      const within = drawn.slice(index).filter((each) => each.at - at < 1_000).length;
+      t.true(within <= framesPerSecondMax + 1, `${within} frames in a second`);
+    }
+    t.true(drawn.filter(({ why }) => why === 'heard').length > 1);
+  });
+}
+
+test('where nothing happens nothing is drawn', async (t) => {
+  let drawn = 0;
+  const frames = paceFrames(() => (drawn += 1));
+  t.teardown(frames.stop);
+  frames.heard();
+  await sleep(400);
+  t.is(drawn, 1);
+});

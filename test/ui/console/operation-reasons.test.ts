@@ -1,0 +1,61 @@
+/** Health names running and failed operations, and gives no advice that would disturb them. */
+import test from 'ava';
+import { withOperation } from '../../../console/presentation/operation-reasons.js';
+import type { Reason } from '../../../messaging/health/reasons.js';
+import { type OperationView, operationViewSchema } from '../../../messaging/schemas/operations.js';
+
+const now = 1_000_000;
+const silent = (node: string): Reason => ({
+  code: 'member-silent',
+  level: 'bad',
+  sentence: `${node} does not answer.`,
+  node,
+  remedy: `Start it, or fix its network. If it is lost for good: :remove ${node}`,
+});
+const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
+
+function upgradeOf(node: string, more: Partial<OperationView> = {}, detail = `start ${node} again`): OperationView {
+  return operationViewSchema.parse({
+    id: 'upgrade-1',
+    parameters: { workflow: 'upgrade', node, from: null },
+    requestedBy: 'olga',
+    state: 'running',
+    startedAt: 1,
+    updatedAt: 1,
+    finishedAt: null,
+    runner: 'n1',
+    findings: [],
+    before: impact,
+    after: impact,
+    steps: [
+      {
+        step: 'restart',
+        title: 'Wait',
+        state: 'running',
+        detail,
+        startedAt: 1,
+        finishedAt: null,
+      },
+    ],
+    verifications: [],
+    error: null,
+    ...more,
+  });
+}
+
+test('a member that is being upgraded is not to be removed; another one that is silent may be', (t) => {
+  const reasons = withOperation([silent('n2'), silent('n3')], upgradeOf('n2'), now);
+  const remedies = new Map(reasons.map(({ node, remedy }) => [node, remedy]));
+  t.is(remedies.get('n2'), 'Upgrade n2 is running: Start n2 again');
+  t.regex(remedies.get('n3') ?? '', /:remove n3/);
+  t.like(reasons.at(-1), { code: 'operation-running', operation: 'upgrade-1', remedy: 'Start n2 again' });
+  const [away] = withOperation([], upgradeOf('n2', {}, 'n2 is away'), now);
+  t.is(away?.remedy, 'n2 is away', 'an id keeps its first letter');
+});
+
+test('an operation that failed is said with what to do, for a while', (t) => {
+  const error = { code: 'operation-failed', message: 'n2 did not come back', remedy: 'Start it.' };
+  const failed = upgradeOf('n2', { state: 'failed', finishedAt: now - 1_000, error });
+  t.like(withOperation([], failed, now), { 0: { code: 'operation-failed', level: 'warn', remedy: 'Start it.' } });
+  t.deepEqual(withOperation([silent('n2')], failed, now + 10 * 86_400_000), [silent('n2')]);
+});

@@ -1,0 +1,33 @@
+/** An operator's actions at the console, shared by the journeys. */
+import type { TestCluster } from '../../support/cluster.js';
+import { quorateMain } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { startTerminal, type Terminal } from '../../support/tmux.js';
+
+export const waitMs = 30_000;
+
+/** The text on screen after a successful operation. */
+export const verified = /Done in cluster [^,]+, and verified by \d checks?/u;
+
+/** The console on a cluster, as an operator starts it. */
+export async function consoleOn(cluster: TestCluster, ...further: readonly string[]): Promise<Terminal> {
+  const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
+  return startTerminal([process.execPath, quorateMain, 'console', ...where, ...further], {
+    env: { TZ: 'UTC', XDG_STATE_HOME: temporaryDirectory('state'), EDITOR: `sed -i 's/zone: old/zone: new/'` },
+  });
+}
+
+/** Chooses a command by its words. */
+export async function command(terminal: Terminal, words: string): Promise<void> {
+  await terminal.type(':');
+  await terminal.type(words);
+  await terminal.waitForText(`:${words}`, waitMs);
+  await terminal.sendKeys('Enter');
+}
+
+/** Types the name that the dialog asks for. */
+export async function confirm(terminal: Terminal, name: string): Promise<void> {
+  await terminal.waitForText(`Type ${name} to confirm`, waitMs);
+  await terminal.type(name);
+  await terminal.sendKeys('Enter');
+}

@@ -1,0 +1,379 @@
+/** Every screen in the situations that its golden frame, its picture and the property tests show. */
+
+import { changeOf } from '../../../console/state/actions/change.js';
+import { dialogOf } from '../../../console/state/actions/workflow.js';
+import { preparingOf } from '../../../console/state/data/snapshots.js';
+import type { State } from '../../../console/state/state.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../../messaging/index.js';
+import {
+  answerOf,
+  at,
+  changeEvent,
+  clusterEvent,
+  cutOffState,
+  degradedState,
+  doneJoin,
+  entityOf,
+  failedJoin,
+  freshState,
+  healthyState,
+  joinPlan,
+  keys,
+  noQuorumState,
+  pastChanges,
+  removePlanThatFails,
+  runningJoin,
+  services,
+  sevenState,
+  type size,
+  startAt,
+  stateAfter,
+  statusOf,
+  tick,
+  typing,
+  undoPlan,
+  undoPlanThatFails,
+  withModel,
+} from './fixtures.js';
+
+type Size = typeof size;
+
+/** The leader was killed two hours ago, somebody changed a service before, and the controllers remember both. */
+function withHistory(state: State): State {
+  const ago = 7_200_000;
+  const events = [
+    clusterEvent('peer.connected', ago - 30_500, { peers: [{ id: 'n2' }], message: 'n2 answers again' }),
+    clusterEvent('controller.started', ago - 30_000, {
+      peers: [{ id: 'n2' }],
+      downMs: 29_800,
+      message: 'n2 started, 29 s after it was killed or crashed',
+    }),
+    clusterEvent('peer.disconnected', ago - 1_300, { peers: [{ id: 'n2' }], message: 'n2 does not answer' }),
+    clusterEvent('writes.resumed', ago - 400, {
+      leaderId: 'n1',
+      previousLeaderId: 'n2',
+      waitedMs: 400,
+      handedOver: false,
+      message: 'n1 takes writes; they waited up to 0.40 s',
+    }),
+    clusterEvent('leadership.gained', ago - 380, { leaderId: 'n1', term: 7, message: 'n1 leads in term 7' }),
+    changeEvent(17_000, entityOf('service', 'web'), ago + 20_000, 'updated'),
+  ];
+  const page = { events, more: false, keptSince: startAt - 30 * 86_400_000 };
+  const answer = answerOf('history.list', { verb: 'history.list', params: {} }, page);
+  return stateAfter(state, answer, ...keys('0'));
+}
+
+/** The dialog of a workflow with its plan. */
+function planned(state: State, command: string, plan: OperationPlan): State {
+  const asked = stateAfter(state, ...keys(':'), ...typing(command), ...keys('enter'));
+  const number = dialogOf(asked)?.number ?? 0;
+  return stateAfter(
+    asked,
+    answerOf('operation.plan', { verb: 'operation.plan', number, params: plan.parameters }, plan),
+  );
+}
+
+function started(state: State, operation: Operation): State {
+  const asked = stateAfter(planned(state, 'join n4', joinPlan), ...typing('n4'), ...keys('enter'));
+  const number = dialogOf(asked)?.number ?? 0;
+  return stateAfter(
+    asked,
+    answerOf(
+      'operation.start',
+      { verb: 'operation.start', number, requestId: 'test-console-2', params: joinPlan.parameters },
+      runningJoin,
+    ),
+    { type: 'operation', operation },
+    tick(asked.now + 800),
+  );
+}
+
+const cancelled: Operation = {
+  ...runningJoin,
+  state: 'rolling-back',
+  cancellation: { by: 'bob', origin: 'bob@bastion-2', at: startAt + 1_400 },
+};
+
+/** An operation that runs is to be cancelled: the word for it is not typed yet. */
+function cancelling(size: Size): State {
+  return stateAfter(
+    healthyState(size),
+    { type: 'operation', operation: runningJoin },
+    ...keys('6', 'a', '1'),
+    ...typing('can'),
+  );
+}
+
+const resumed: Operation = {
+  ...failedJoin,
+  resumptions: [
+    {
+      requestId: 'r',
+      by: 'bob',
+      origin: 'bob@bastion-2',
+      at: startAt - 40_000,
+      how: 'anew',
+      after: { code: 'leadership-lost', message: 'leadership was lost', remedy: '' },
+    },
+  ],
+};
+
+/** A failed operation is about to be resumed. */
+function resuming(size: Size): State {
+  const asked = stateAfter(healthyState(size), { type: 'operation', operation: failedJoin }, ...keys('6', 'a', '1'));
+  const number = dialogOf(asked)?.number ?? 0;
+  return stateAfter(
+    asked,
+    answerOf(
+      'operation.plan-resume',
+      { verb: 'operation.plan-resume', number, params: { id: failedJoin.id } },
+      { ...joinPlan, how: 'anew' },
+    ),
+  );
+}
+
+/** One member has a backup, one failed, one plans none. */
+function withBackups(size: Size): State {
+  const plan = { directory: '/var/lib/quorate/backups', everyMs: 3_600_000, keep: 24, nextAt: startAt + 1_900_000 };
+  const last = {
+    at: startAt - 1_700_000,
+    path: '/var/lib/quorate/backups/20261121-100351.db',
+    sizeBytes: 4_311_040,
+    position: at(18_102),
+  };
+  const failure = { at: startAt - 40_000, code: 'storage-full', message: 'no room on the disk of n2: 12 MiB are left' };
+  return healthyState(size, [
+    statusOf('n1', { backup: { ...plan, last, failure: null } }),
+    statusOf('n2', { backup: { ...plan, last: null, failure } }),
+    statusOf('n3'),
+  ]);
+}
+
+/** Files on two controllers, one of them damaged. */
+function withSnapshots(size: Size): State {
+  const opened = stateAfter(withBackups(size), ...keys('9'), tick(startAt + 400));
+  const file = (node: string, index: number, change: Partial<SnapshotView> = {}): SnapshotView => ({
+    name: `${node}-${index}.snapshot`,
+    path: `/var/lib/quorate/backups/${node}-${index}.snapshot`,
+    sizeBytes: 4_311_040,
+    position: at(index),
+    createdAt: startAt - (18_204 - index) * 17_000,
+    createdBy: node,
+    origin: 'scheduled',
+    problem: null,
+    ...change,
+  });
+  const answers = {
+    n1: [file('n1', 18_102), file('n1', 17_890, { origin: 'automatic' })],
+    n2: [file('n2', 17_010, { name: 'before-upgrade.db', origin: 'manual', problem: 'its checksum is another one' })],
+    n3: [],
+  };
+  return stateAfter(
+    opened,
+    ...Object.entries(answers).map(([node, snapshots]) =>
+      answerOf('snapshot.list', { verb: 'snapshot.list', node, params: {} }, { snapshots }),
+    ),
+  );
+}
+
+const restorePlan: OperationPlan = {
+  parameters: { workflow: 'restore', sha256: 'ab'.repeat(32), sizeBytes: 4_311_040, name: 'n1-18102.snapshot' },
+  findings: [
+    { check: 'snapshot-is-whole', outcome: 'ok', sentence: 'The leader has read the whole file.', remedy: '' },
+    {
+      check: 'model-is-older',
+      outcome: 'warn',
+      sentence: 'The file stands at r18102@1: 88 changes that were made after it will be gone.',
+      remedy: 'A snapshot of the model as it is now is taken before it is replaced.',
+    },
+  ],
+  before: { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 },
+  after: { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 },
+  steps: [{ step: 'restore', title: 'Replace the model by that of the file, on a new timeline' }],
+  mayRun: true,
+  confirmation: 'demo',
+  entities: [
+    { type: 'created', kind: 'service', name: 'wiki' },
+    { type: 'deleted', kind: 'router', name: 'edge-9' },
+  ],
+};
+
+function restorePlanned(size: Size): State {
+  const taking = stateAfter(withSnapshots(size), ...keys('a', '2'));
+  const number = preparingOf(taking)?.number ?? 0;
+  const file = { sha256: 'ab'.repeat(32), sizeBytes: 4_311_040 };
+  const requestId = 'test-console-9';
+  const params = { name: 'n1-18102.snapshot' };
+  const planning = stateAfter(
+    taking,
+    answerOf(
+      'restore.take',
+      { verb: 'restore.take', node: 'n1', number, requestId, params },
+      { ...file, state: 'ready' },
+    ),
+    answerOf(
+      'restore.stage',
+      { verb: 'restore.stage', number, requestId, params: file },
+      { node: 'n1', state: 'ready', receivedBytes: file.sizeBytes },
+    ),
+  );
+  const dialog = dialogOf(planning)?.number ?? 0;
+  return stateAfter(
+    planning,
+    answerOf('operation.plan', { verb: 'operation.plan', number: dialog, params: restorePlan.parameters }, restorePlan),
+  );
+}
+
+/** One entity, opened from the list. */
+function entityShown(size: Size): State {
+  const opened = stateAfter(withModel(healthyState(size)), ...keys('enter'));
+  const params = { kind: 'service', id: 'billing' };
+  return stateAfter(
+    opened,
+    answerOf('model.get', { verb: 'model.get', params }, { entity: services[0], position: at(18_190) }),
+  );
+}
+
+function changesShown(size: Size): State {
+  const opened = stateAfter(healthyState(size), ...keys(':'), ...typing('changes'), ...keys('enter'));
+  const result = { changes: [...pastChanges], position: at(18_190), forgotten: at(9_000), next: null };
+  return stateAfter(opened, answerOf('model.history', { verb: 'model.history', params: { limit: 200 } }, result));
+}
+
+function undoing(size: Size, plan: UndoPlan): State {
+  const asked = stateAfter(changesShown(size), ...keys('u'));
+  const { overlay } = asked.view;
+  const number = overlay?.kind === 'undo' ? overlay.number : 0;
+  const params = { change: 'r18190@1' };
+  return stateAfter(asked, answerOf('model.plan-undo', { verb: 'model.plan-undo', number, params }, plan));
+}
+
+const editedText = `kind: service
+id: billing
+name: billing
+tags: { team: payments, tier: "1" }
+spec: { address: "billing.internal:8443", roleAttributes: [internal, 請求] }
+`;
+
+/** The operator's edit, before the confirmation is typed. */
+function edited(size: Size, text = editedText): State {
+  const editing = stateAfter(entityShown(size), ...keys('e'));
+  const number = changeOf(editing)?.number ?? 0;
+  return stateAfter(editing, { type: 'edited', number, outcome: { ok: true, value: text } });
+}
+
+function refused(size: Size): State {
+  const writing = stateAfter(edited(size), ...typing('billing'), ...keys('enter'));
+  const number = changeOf(writing)?.number ?? 0;
+  const request = {
+    verb: 'model.update' as const,
+    number,
+    requestId: 'test-console-9',
+    params: { kind: 'service', id: 'billing', patch: {} },
+  };
+  const error = new QuorateError('version-mismatch', 'service billing has version 4, not 3').toWire();
+  return stateAfter(writing, { type: 'answer', verb: 'model.update', request, outcome: { ok: false, error } });
+}
+
+/** Production is marked, and one cluster does not answer. */
+function contextsShown(size: Size): State {
+  const mark = { label: 'PRODUCTION', color: 'red' } as const;
+  const state = { ...healthyState(size), origin: { from: 'context prod', context: 'prod', mark } };
+  const shown = stateAfter(state, ...keys(':'), ...typing('context'), ...keys('enter'));
+  const look = { level: 'bad', sentence: 'no NATS server answers', leader: null, isReached: false } as const;
+  return stateAfter(
+    shown,
+    {
+      type: 'contexts',
+      views: [
+        { name: 'prod', cluster: 'demo', servers: ['nats://a'], mark },
+        { name: 'staging', cluster: 'staging', servers: ['nats://b'], mark: {} },
+      ],
+    },
+    { type: 'looked', name: 'staging', look },
+  );
+}
+
+export const scenes: Readonly<Record<string, (size: Size) => State>> = {
+  'overview-healthy': (size) => healthyState(size),
+  'overview-degraded': (size) => degradedState(size),
+  'overview-no-quorum': (size) => noQuorumState(size),
+  'overview-cut-off': (size) => cutOffState(size),
+  'overview-insecure': (size) =>
+    healthyState(
+      size,
+      ['n1', 'n2', 'n3'].map((id) => statusOf(id, { insecure: id === 'n3' ? ['tls'] : ['authentication', 'tls'] })),
+    ),
+  'overview-nobody': (size) => stateAfter(freshState(size), tick(startAt)),
+  'seven-controllers': (size) => sevenState(size),
+  'seven-with-alarms': (size) => sevenState(size, 12),
+  'seven-attention': (size) => stateAfter(sevenState(size, 12), ...keys('7')),
+  'seven-mends': (size) => stateAfter(sevenState(size, 12), ...keys('m')),
+  'seven-backups': (size) => stateAfter(sevenState(size, 12), ...keys('9')),
+  members: (size) => stateAfter(degradedState(size), ...keys('2')),
+  'member-menu': (size) => stateAfter(degradedState(size), ...keys('2', 'G', 'a')),
+  'member-leader': (size) => stateAfter(degradedState(size), ...keys('2', 'enter')),
+  'member-silent': (size) => stateAfter(degradedState(size), ...keys('2', 'j', 'j', 'enter')),
+  routers: (size) => stateAfter(degradedState(size), ...keys('3')),
+  'routers-filtered': (size) =>
+    stateAfter(degradedState(size), ...keys('3', 's', 's', '/'), ...typing('!offline'), ...keys('enter')),
+  router: (size) => stateAfter(degradedState(size), ...keys('3', 'j', 'j', 'j', 'enter')),
+  model: (size) => withModel(healthyState(size)),
+  events: (size) => stateAfter(healthyState(size), ...keys('5', 'j', 'j')),
+  'event-detail': (size) => stateAfter(healthyState(size), ...keys('5', 'j', 'enter')),
+  'history-incident': (size) =>
+    stateAfter(withHistory(healthyState(size)), ...keys('/'), ...typing('incident:'), ...keys('enter', 'enter')),
+  operations: (size) =>
+    stateAfter(
+      healthyState(size),
+      { type: 'operation', operation: doneJoin },
+      {
+        type: 'operation',
+        operation: { ...failedJoin, id: 'op-18100', startedAt: startAt - 90_000, finishedAt: startAt - 28_000 },
+      },
+      ...keys('6'),
+    ),
+  operation: (size) =>
+    stateAfter(healthyState(size), { type: 'operation', operation: failedJoin }, ...keys('6', 'enter')),
+  'operation-cancelled': (size) =>
+    stateAfter(healthyState(size), { type: 'operation', operation: cancelled }, ...keys('6', 'enter')),
+  'operation-resumed': (size) =>
+    stateAfter(healthyState(size), { type: 'operation', operation: resumed }, ...keys('6', 'enter')),
+  'cancel-shown': cancelling,
+  'resume-plan': resuming,
+  attention: (size) => stateAfter(degradedState(size), ...keys('7')),
+  mends: (size) => stateAfter(degradedState(size), ...keys('m')),
+  metrics: (size) => stateAfter(healthyState(size), ...keys('8', 't', 't', 't')),
+  backups: (size) => withSnapshots(size),
+  'restore-preparing': (size) => stateAfter(withSnapshots(size), ...keys('a', '2')),
+  snapshot: (size) => stateAfter(withSnapshots(size), ...keys('enter')),
+  contexts: (size) => contextsShown(size),
+  'restore-plan': (size) => restorePlanned(size),
+  'restore-listed': (size) => stateAfter(restorePlanned(size), ...keys('ctrl-l')),
+  marked: (size) => stateAfter(degradedState(size), ...keys('3', 'space', 'j', 'space')),
+  entity: (size) => entityShown(size),
+  changes: (size) => changesShown(size),
+  'change-past': (size) => stateAfter(changesShown(size), ...keys('enter')),
+  'undo-shown': (size) => stateAfter(undoing(size, undoPlan), ...typing('te')),
+  'undo-in-the-way': (size) => undoing(size, undoPlanThatFails),
+  'change-shown': (size) => stateAfter(edited(size), ...typing('bil')),
+  'change-refused': (size) => refused(size),
+  'change-invalid': (size) => edited(size, 'name: [billing\n'),
+  'delete-shown': (size) =>
+    stateAfter(withModel(healthyState(size)), ...keys(':'), ...typing('delete service billing'), ...keys('enter')),
+  help: (size) => stateAfter(healthyState(size), ...keys('?')),
+  palette: (size) => stateAfter(degradedState(size), ...keys(':'), ...typing('tra')),
+  'join-plan': (size) => stateAfter(planned(degradedState(size), 'join n4', joinPlan), ...typing('n')),
+  'remove-refused': (size) => planned(degradedState(size), 'remove n2', removePlanThatFails),
+  'join-running': (size) => started(degradedState(size), runningJoin),
+  'join-done': (size) => started(degradedState(size), doneJoin),
+  'join-failed': (size) => started(degradedState(size), failedJoin),
+};
+
+export const sizes: readonly Size[] = [
+  { columns: 80, rows: 24 },
+  { columns: 120, rows: 40 },
+  { columns: 200, rows: 60 },
+];

@@ -1,0 +1,55 @@
+/** The terminal changes while the console runs or starts. All is real but the controllers: there are none. */
+import test from 'ava';
+import { findTool } from '../../support/checkout.js';
+import { startNatsServer } from '../../support/nats.js';
+import { quorateMain } from '../../support/process.js';
+import { startTerminal, type Terminal } from '../../support/tmux.js';
+import { waitMs } from './operator.js';
+
+const sizes = [
+  [119, 40],
+  [118, 40],
+  [117, 40],
+  [116, 40],
+  [140, 45],
+  [139, 44],
+  [99, 30],
+  [80, 24],
+] as const;
+
+/** Each row begins as the rows of a screen do, and the rule behind a heading ends where the terminal does. */
+function wholeScreen(columns: number, rows: number): RegExp {
+  const heading = `(?=[^]*\\nControllers .{${columns - 12}}\\n)`;
+  const between = `(?:(?:| .*|(?:Controllers|Routers|Events) .*)\\n){${rows - 3}}`;
+  return new RegExp(`^${heading} Quorate .*\\n.*NO CONTROLLER.*\\n${between} : command .* q quit$`, 'u');
+}
+
+async function consoleAlone(): Promise<Terminal> {
+  const nats = await startNatsServer();
+  return startTerminal([process.execPath, quorateMain, 'console', '--nats', nats.url, '--cluster', 'none']);
+}
+
+if (findTool('tmux') === undefined) {
+  test('tests of a terminal need tmux', (t) => t.fail('tmux is not installed: apt-get install tmux'));
+} else {
+  test('after a change of size nothing is left of what was drawn for another', async (t) => {
+    const terminal = await consoleAlone();
+    await terminal.waitForText('NO CONTROLLER', waitMs);
+    for (const [columns, rows] of sizes) {
+      await terminal.resize(columns, rows);
+      await terminal.waitForText(wholeScreen(columns, rows), waitMs);
+    }
+    await terminal.resize(39, 11);
+    await terminal.waitForText(/^Quorate needs a terminal of 40x12/u, waitMs);
+    await terminal.kill();
+    t.pass();
+  });
+
+  test('a key that was pressed before the screens were there does not shift them, and counts', async (t) => {
+    const terminal = await consoleAlone();
+    await terminal.type('2');
+    const screen = await terminal.waitForText('NO CONTROLLER', waitMs);
+    t.regex(screen, /^ Quorate none › Controllers /u);
+    await terminal.kill();
+  });
+}

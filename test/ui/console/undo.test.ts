@@ -1,0 +1,43 @@
+/** Undoing a change in the console: nothing happens before the name of the cluster is typed. */
+import test from 'ava';
+import type { Request } from '../../../console/state/messages.js';
+import { reduceAll } from '../../../console/state/reduce.js';
+import type { State } from '../../../console/state/state.js';
+import { answerOf, at, keys, size, typing, undoPlan, undoPlanThatFails } from './fixtures.js';
+import { scenes } from './scenes.js';
+
+function press(state: State, ...given: Parameters<typeof reduceAll>[1]): readonly [State, readonly Request[]] {
+  const [next, effects] = reduceAll(state, given);
+  return [next, effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : []))];
+}
+
+test('a change that somebody overwrote since is undone only after the operator has seen that, and typed the name', (t) => {
+  const inTheWay = scenes['undo-in-the-way']?.(size);
+  if (inTheWay === undefined) throw new Error('the scene is gone');
+  t.deepEqual(
+    press(inTheWay, ...keys('enter'))[1].filter(({ verb }) => verb === 'model.undo'),
+    [],
+  );
+
+  const [asking, [asked]] = press(inTheWay, ...keys('o'));
+  if (asked?.verb !== 'model.plan-undo') throw new Error('nothing was asked');
+  t.deepEqual(asked.params, { change: 'r18190@1', only: false, overwrite: undoPlanThatFails.position.index });
+
+  const [shown] = press(asking, answerOf('model.plan-undo', asked, undoPlan));
+  const [wrong, none] = press(shown, ...typing('dem'), ...keys('enter'));
+  t.deepEqual(none, []);
+  const [undoing, [request]] = press(wrong, ...typing('o'), ...keys('enter'));
+  if (request?.verb !== 'model.undo') throw new Error('nothing was undone');
+  t.deepEqual(request.params, asked.params);
+
+  const [done, more] = press(
+    undoing,
+    answerOf('model.undo', request, { counts: undoPlan.counts, position: at(18_196) }),
+  );
+  t.is(done.view.overlay, null);
+  t.regex(done.view.flash?.sentence ?? '', /^Undone in .*: updated 1 service\.$/);
+  t.deepEqual(
+    more.map(({ verb }) => verb),
+    ['model.history'],
+  );
+});

@@ -1,0 +1,52 @@
+/** An import goes on while the cluster works, however late one answer is, and stops when nothing is answered any more. */
+import test from 'ava';
+import { runImport } from '../../../console/import-export/run-import.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { ApiClient, Entity } from '../../../messaging/index.js';
+import { commandIdOf } from '../../../node/model/index.js';
+
+const wanted = ['a', 'b', 'c'].map((id) => {
+  const about = { kind: 'service', id, name: id, tags: {}, spec: {} };
+  const entity: Entity = { ...about, version: 1, createdAt: 1, updatedAt: 1 };
+  return { ...about, entity };
+});
+
+/** A cluster that leaves the first `lost` requests for the service a without an answer. */
+function clusterThatLoses(lost: number, others: 'answered' | 'lost') {
+  const asked: string[] = [];
+  const request = async (_verb: string, { entity }: { entity: Entity }, options: { requestId: string }) => {
+    if (entity.id === 'a') asked.push(options.requestId);
+    const isLost = entity.id === 'a' ? asked.length <= lost : others === 'lost';
+    if (!isLost) return { existed: false };
+    // A request gives up long after others were answered.
+    await new Promise((resolve) => setImmediate(resolve));
+    throw new QuorateError('timeout');
+  };
+  return { asked, client: { request } as unknown as ApiClient };
+}
+const options = { signal: new AbortController().signal, onProgress: () => undefined };
+
+test('an entity without an answer is sent again under the same id while others are answered', async (t) => {
+  const { asked, client } = clusterThatLoses(1, 'answered');
+  t.deepEqual(await runImport(wanted, { ...options, client }), { imported: 3, existed: 0, refused: [] });
+  t.is(asked.length, 2);
+  t.is(new Set(asked).size, 1);
+});
+
+test('an import stops when nothing is answered, and says how to continue', async (t) => {
+  const { client } = clusterThatLoses(9, 'lost');
+  const error = await t.throwsAsync(runImport(wanted, { ...options, client }), { instanceOf: QuorateError });
+  t.regex(error.message, /stopped after 0 of 3 entities/);
+  t.regex(error.remedy, /same import again: it continues where it stopped/);
+});
+
+test('the changes of an import count as one command, so that they are undone together', async (t) => {
+  const ids: string[] = [];
+  const request = async (_verb: string, _params: unknown, { requestId }: { requestId: string }) => {
+    ids.push(requestId);
+    return { existed: false };
+  };
+  await runImport(wanted, { ...options, client: { request } as unknown as ApiClient });
+  t.is(new Set(ids).size, 3);
+  t.is(new Set(ids.map((requestId) => commandIdOf({ requestId }))).size, 1);
+});

@@ -1,0 +1,152 @@
+/** Tables of routers and services, as spreadsheets save them: understood, or refused with the line and what to write there. */
+import test from 'ava';
+import { makeExport, writeExport } from '../../../console/import-export/export-file.js';
+import { isSame } from '../../../console/import-export/plan.js';
+import { readTable } from '../../../console/import-export/table.js';
+import { isTable } from '../../../console/import-export/table-header.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { Entity } from '../../../messaging/index.js';
+
+const rows = [
+  ['Name', 'Role Attributes', 'cost', 'disabled', 'tags.site', 'Bemerkung'],
+  ['0815', 'north, public', '5', 'no', 'Zürich', 'alt'],
+  ['edge-2', '', '', 'TRUE', '01067', ''],
+];
+const saved = (separator: string, quoted = /[\s,;]/): string =>
+  rows.map((row) => row.map((cell) => (quoted.test(cell) ? `"${cell}"` : cell)).join(separator)).join('\n');
+const read = (text: string, kind?: string) => readTable(text, 'routers.csv', kind);
+
+test('commas, semicolons and tabs; a title above the header, empty rows; each column is said', (t) => {
+  const plain = read(saved(','), 'router');
+  t.deepEqual(
+    plain.wanted.map(({ kind, id, name, tags, spec }) => ({ kind, id, name, tags, spec })),
+    [
+      {
+        kind: 'router',
+        id: '0815',
+        name: '0815',
+        tags: { site: 'Zürich' },
+        spec: { roleAttributes: ['north', 'public'], cost: 5, disabled: false },
+      },
+      { kind: 'router', id: 'edge-2', name: 'edge-2', tags: { site: '01067' }, spec: { disabled: true } },
+    ],
+  );
+  t.true(plain.notes.includes('column "Role Attributes" is imported as roleAttributes'));
+  t.true(plain.notes.includes('column "Bemerkung" is ignored; to import it as a tag, rename it to tags.Bemerkung'));
+  for (const text of [
+    saved(';'),
+    saved('\t'),
+    saved(',', /./),
+    `Unsere Router, Stand 2026;;;\n\n${saved(';')}\n;;;;;\n\n`,
+    saved(',').replace('0815', '="0815"').replace('01067', "'01067"),
+  ])
+    t.like(
+      read(text, 'router').wanted,
+      plain.wanted.map(({ line: _line, ...entity }) => entity),
+      text,
+    );
+  t.true(isTable(saved(';')));
+  t.false(isTable('kind: router\nname: a, id\n'));
+});
+
+test('quotes: a separator or a line break in a title, spaces before a quote, a quote within a cell', (t) => {
+  const specs = (text: string) => read(text, 'router').wanted.map(({ name, spec }) => [name, spec]);
+  const expected = [['edge-1', { disabled: false, noTraversal: true }]];
+  t.deepEqual(specs('name,"Street, city",disabled,noTraversal\nedge-1,"Main St, Bonn",no,yes'), expected);
+  t.deepEqual(specs('name;"Street;\ncity";disabled;noTraversal\nedge-1;19" rack;no;yes'), expected);
+  t.deepEqual(specs('name, "Street, city", disabled, noTraversal\nedge-1, "Main St, Bonn", no, yes'), expected);
+  t.deepEqual(specs('name\tnote\tcost\tdisabled\tnoTraversal\nedge-1\t\t\tno\tyes'), expected);
+  t.is(read('name\n"""a"" b"', 'service').wanted[0]?.name, '"a" b');
+});
+
+test('a repeated header is skipped and named; numbers that are clear are read', (t) => {
+  const { wanted, notes } = read('name;cost\na;12 000\nName;Cost\nb;5,0\nc;7.00', 'router');
+  t.deepEqual(
+    wanted.map(({ spec }) => spec['cost']),
+    [12_000, 5, 7],
+  );
+  t.true(notes.includes('line 3: the header is repeated, and skipped'));
+  t.regex(
+    `${read('name,street,disabled\na,x,no\nb,yes', 'router').notes}`,
+    /line 3: there are fewer cells than columns/,
+  );
+  t.is(read('kind,id,name\nservice,id,name\nservice,total,total').wanted.length, 2, 'rows with a kind are entities');
+});
+
+test('a row that makes no sense is refused with its line', (t) => {
+  const refused = (text: string, kind?: string): string => {
+    const error = t.throws(() => read(text, kind), { instanceOf: QuorateError });
+    return `${error?.message} | ${error?.remedy}`;
+  };
+  t.regex(refused(saved(',')), /line 1: no column gives the kind of the rows \| .*--kind router/);
+  t.regex(refused('kind,name,cost\nrouter,a,5\nservice,b,5'), /line 3: a service has no cost/);
+  t.regex(refused('kind,name,cost\nrouter,a,"1,5 km"'), /line 2: cost is "1,5 km" \| Write a whole number/);
+  t.regex(refused('kind,name\nrouter,a\n\nrouter,a'), /line 4: line 2 has a router with the id a already/);
+  t.regex(refused('kind,name\nrouter,"a\nrouter,b'), /line 2: a quote is not closed/);
+  t.regex(refused('kind,name\nrouter,a,b'), /"b" has no column/);
+  t.regex(refused('kind,id,name\nrouter,a b,c'), /"a b" cannot be the id of a router/);
+  t.regex(refused('a,b\n1,2'), /has no header/);
+  t.regex(refused('name;cost\na;1.000', 'router'), /line 2: cost is "1.000", which is ambiguous.* 1000 or 1\./);
+  t.regex(refused('name,cost\na,"12,000"', 'router'), /line 2: cost is "12,000", which is ambiguous/);
+  t.regex(refused('name,cost\na,1\n\ncost,name,disabled\n2,b,no', 'router'), /line 4: .* a second header/);
+  t.regex(refused('name\na\nname\nb', 'router'), /line 3: .* a second header/);
+  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: the last row, "Total", looks like the sum/);
+  t.regex(refused('name,cost\na,1\nb;2', 'router'), /line 3: this row is separated by semicolons/);
+  t.regex(refused('name,cost\n# spare routers\na,1', 'router'), /line 2: .* a comment/);
+  t.regex(refused('name,tags.sim\na,8.94902E+18', 'router'), /line 2: .* a spreadsheet has rounded/);
+  t.regex(refused('name,note\na,"two\nlines"\n"b"c,', 'router'), /line 4: a quote is not closed, or text follows it/);
+});
+
+test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
+  const entity = (kind: string, id: string, name: string, given: Partial<Entity> = {}): Entity => ({
+    kind,
+    id,
+    name,
+    version: 3,
+    createdAt: 1,
+    updatedAt: 2,
+    tags: {},
+    spec: { roleAttributes: [] },
+    ...given,
+  });
+  const awkward = [
+    '0815',
+    '1.10',
+    '=1+1',
+    '+49 30',
+    '-x',
+    '@home',
+    '1e5',
+    'mar-1',
+    'TRUE',
+    '2026-01-02',
+    "'t Hof",
+    "'007",
+    'a,"b";c',
+  ];
+  const entities = [
+    ...awkward.map((name, at) => entity('service', `s${at}`, name, { tags: { note: name, empty: '' } })),
+    entity('router', '01', 'Türöffner', {
+      spec: { roleAttributes: ['a', 'b'], disabled: true, cost: 7, noTraversal: false },
+    }),
+    entity('policy', 'p', 'p', {
+      spec: { type: 'Dial', semantic: 'AnyOf', identityRoles: ['#all'], serviceRoles: ['@s1'], routerRoles: [] },
+    }),
+  ];
+  const head = {
+    cluster: 'one',
+    clusterId: null,
+    exportedAt: '',
+    softwareVersion: '',
+    position: { timeline: { id: 't', epoch: 1 }, indexType: 'raft' as const, index: 42 },
+  };
+  const text = [...writeExport(makeExport(head, entities), 'csv')].join('');
+  t.true(text.startsWith('\ufeffkind,id,name,'));
+  t.notRegex(text, /(?:^|,|")[=+@-]/m);
+  const back = read(text.slice(1).replaceAll('\r\n', '\n')).wanted;
+  t.is(back.length, entities.length);
+  for (const held of entities) {
+    const wanted = back.find(({ kind, id }) => kind === held.kind && id === held.id);
+    t.true(wanted !== undefined && isSame(wanted, held), `${held.name}: ${JSON.stringify(wanted)}`);
+  }
+});
