@@ -1,13 +1,21 @@
 /**
  * A cluster as the console hears it, with as many routers and events as are asked for: only what is said on NATS, so that the
- * benchmark measures the console. Run by `npm run bench:console` in a process of its own.
+ * benchmark measures the console. Run by `npm run bench console` in a process of its own.
  */
 
 import type { QuorateEvent, RouterView } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { eventSubjectType } from '../../messaging/schemas/events.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { changeEvent, entityOf, progressOf, routerEvent, routerOf, services, statusOf } from '../ui/console/fixtures.js';
+import {
+  changeEvent,
+  entityOf,
+  progressOf,
+  routerEvent,
+  routerOf,
+  services,
+  statusOf,
+} from '../ui/console/fixtures.js';
 
 const [url = '', cluster = '', routerCount = '0', eventsPerSecond = '0'] = process.argv.slice(2);
 const connection = await openConnection({ servers: [url], name: 'world' });

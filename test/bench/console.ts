@@ -1,5 +1,5 @@
 /**
- * `npm run bench:console`: how soon the console shows something useful, how soon a key has its effect, how many frames it
+ * `npm run bench console`: how soon the console shows something useful, how soon a key has its effect, how many frames it
  * draws and how much memory it holds, with ten thousand routers and a thousand events a second, in a real pseudo-terminal.
  */
 
@@ -18,7 +18,7 @@ import { openPseudoTerminal, type PseudoTerminal } from './pseudo-terminal.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:console',
+    command: 'npm run bench console',
     purpose: 'How fast the console starts and answers, in a pseudo-terminal.',
     examples: [['--routers 100 --starts 3', 'a small one']],
   },

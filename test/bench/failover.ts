@@ -1,5 +1,5 @@
 /**
- * `npm run bench:failover`: the longest gap in writes when the leader is killed (SIGKILL), and when leadership is handed
+ * `npm run bench failover`: the longest gap in writes when the leader is killed (SIGKILL), and when leadership is handed
  * over, at default settings, beside etcd at its own, on the same machine in the same run. The two take turns, trial by
  * trial. Four writers write without a pause; the gap is the longest time in which none of them was acknowledged. The gap
  * just before the event is printed too, as the machine's baseline.
@@ -13,7 +13,7 @@ import { median } from './measure.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:failover',
+    command: 'npm run bench failover',
     purpose: 'How long nobody can write after the leader was killed, and after it handed over, beside etcd.',
     examples: [
       ['', '20 trials of each'],

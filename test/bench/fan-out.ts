@@ -1,5 +1,5 @@
 /**
- * `npm run bench:fan-out`: how long a change takes to reach the sockets of many routers, beside NATS alone. Unlike those of
+ * `npm run bench fan-out`: how long a change takes to reach the sockets of many routers, beside NATS alone. Unlike those of
  * `bench:routers`, these routers parse nothing and send no heartbeats, so the figures are the least that this machine allows.
  */
 import { fork } from 'node:child_process';
@@ -13,7 +13,7 @@ import { median } from './measure.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:fan-out',
+    command: 'npm run bench fan-out',
     purpose: 'How long a change takes to reach the sockets of many routers, beside NATS alone.',
     examples: [['--routers 30000', 'on three NATS servers, beside that of the controllers']],
   },

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:import`: how long it takes to import and to export many entities, with real controllers and the real
+ * `npm run bench import`: how long it takes to import and to export many entities, with real controllers and the real
  * commands, and whether the data survives unchanged: a generated file goes into one cluster, its export into another, and
  * the exports of both must have the same hash.
  */
@@ -17,7 +17,7 @@ import { costOf, spentBetween } from './costs.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:import',
+    command: 'npm run bench import',
     purpose: 'The time of an import and of an export of many entities, and that nothing is lost on the way.',
     examples: [
       ['--entities 100000', 'a hundred thousand entities, from one cluster of three to another'],

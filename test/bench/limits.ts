@@ -1,5 +1,5 @@
 /**
- * `npm run limits`: measures the figures of docs/operations.md that no other benchmark covers: the disk space of an entity,
+ * `npm run bench limits`: measures the figures of docs/operations.md that no other benchmark covers: the disk space of an entity,
  * the cost of each two further members for a write, and the largest entity and event.
  */
 import { readdirSync, statSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { type Measurement, measure, median } from './measure.js';
 
 const given = readOptions(
   {
-    command: 'npm run limits',
+    command: 'npm run bench limits',
     purpose:
       'Bytes of an entity on disk, latency of a write by the number of members, the largest entity and its event.',
     examples: [

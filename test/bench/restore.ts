@@ -1,5 +1,5 @@
 /**
- * `npm run bench:restore`: how long a backup and a restore take. First on one data directory, by the storage alone; then as an
+ * `npm run bench restore`: how long a backup and a restore take. First on one data directory, by the storage alone; then as an
  * operator meets them, by the commands: a new cluster begins on the file and two controllers join it; a snapshot is written
  * and verified while it runs; the file is restored into the running cluster, with how long writes are paused in that. Writes are
  * measured, too, because a large model must not slow them down.
@@ -11,7 +11,6 @@ import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
 import type { Operation } from '../../messaging/index.js';
 import { openConnection } from '../../messaging/nats/connection.js';
 import { openStorage, type SnapshotFile } from '../../node/storage/index.js';
-import { ended } from '../system/restore/support.js';
 import { entity } from '../core/storage/model-store-contract.js';
 import { commitEntry, metaAfter, stageRestore } from '../core/storage/restore-contract.js';
 import { begin } from '../core/storage/storage-contract.js';
@@ -20,12 +19,13 @@ import { readOptions } from '../support/options.js';
 import { runQuorate, startQuorate } from '../support/process.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { eventually } from '../support/wait.js';
+import { ended } from '../system/restore/support.js';
 import { costOf } from './costs.js';
 import { measure, median } from './measure.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:restore',
+    command: 'npm run bench restore',
     purpose: 'The time of a backup and of a restore, of the storage alone and of a cluster.',
     examples: [
       ['--entities 100000', 'of a hundred thousand entities'],

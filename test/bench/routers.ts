@@ -1,5 +1,5 @@
 /**
- * `npm run bench:routers -- --routers 10000`: many routers on one nats-server and three controller processes. Measures how
+ * `npm run bench routers -- --routers 10000`: many routers on one nats-server and three controller processes. Measures how
  * late an event is for the last of them, how many events a second they all follow, how long until all are in sync after a
  * mass reconnect, what a leader pays for them when nothing happens, and whether any of them misses anything while a
  * nats-server and a leader are killed, the model is restored, and the cluster is rolled back and migrated.
@@ -9,18 +9,18 @@
  */
 import { loadavg } from 'node:os';
 import type { EntityDraft, OperationView } from '../../messaging/index.js';
-import { fileAt, stage } from '../system/restore/support.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';
 import { createFleet, type Fleet, fleetRouterId, machineMs } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
 import { runQuorate } from '../support/process.js';
 import { eventually } from '../support/wait.js';
+import { fileAt, stage } from '../system/restore/support.js';
 import { costOf, spentBetween } from './costs.js';
 
 const given = readOptions(
   {
-    command: 'npm run bench:routers',
+    command: 'npm run bench routers',
     purpose: 'What many routers cost a cluster, and whether any misses an event whatever happens to the controllers.',
     examples: [
       ['--routers 1000', 'a thousand'],

@@ -21,8 +21,8 @@ function run(path: string, ...given: readonly string[]): Promise<Ended> {
 test.serial('help names the command, and has examples', async (t) => {
   const help = await run('dist/test/faults/simulator/main.js', '--help');
   t.is(help.code, 0, help.errors);
-  t.regex(help.output, /^npm run simulate -- \[OPTION ...\]\n/);
-  t.regex(help.output, /Examples:\n +npm run simulate/);
+  t.regex(help.output, /^npm run faults simulate -- \[OPTION ...\]\n/);
+  t.regex(help.output, /Examples:\n +npm run faults simulate/);
 });
 
 test.serial('an option that is not known is named in one line', async (t) => {

@@ -10,7 +10,7 @@ type Described<Options extends ParseArgsOptionsConfig> = {
 };
 
 export interface Usage {
-  /** The command as it is typed, without `--`: `npm run simulate`. */
+  /** The command as it is typed, without `--`: `npm run faults simulate`. */
   readonly command: string;
   /** Purpose of the command, in one sentence. */
   readonly purpose: string;

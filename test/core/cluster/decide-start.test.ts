@@ -14,9 +14,9 @@ import {
 } from '../../../node/cluster/start/decide-start.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { metaAt } from '../storage/model-store-contract.js';
 import { begin, identity, timeline, transfer, write } from '../storage/storage-contract.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { everySituation } from './situations.js';
 
 test('every combination has exactly one outcome, and none breaks a promise', (t) => {

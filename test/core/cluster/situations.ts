@@ -6,9 +6,9 @@ import { type Situation, type StartWish, situationValues } from '../../../node/c
 import { openStorage } from '../../../node/storage/index.js';
 import { StateRows } from '../../../node/storage/log/state-rows.js';
 import { modelSchema, raftSchema } from '../../../node/storage/schema.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { metaAt } from '../storage/model-store-contract.js';
 import { begin, identity, write } from '../storage/storage-contract.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 /** Every combination there is. */
 export function* everySituation(): Generator<Situation> {

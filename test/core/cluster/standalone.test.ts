@@ -9,8 +9,8 @@ import { Standalone } from '../../../node/cluster/standalone.js';
 import { encodeCommand } from '../../../node/model/index.js';
 import { type ControllerStorage, openStorage } from '../../../node/storage/index.js';
 import type { SqliteModelStore } from '../../../node/storage/model/model-store.js';
-import { identity, timeline } from '../storage/storage-contract.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { identity, timeline } from '../storage/storage-contract.js';
 
 interface Alone {
   readonly directory: string;

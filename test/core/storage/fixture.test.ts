@@ -11,9 +11,9 @@ import { decideStart } from '../../../node/cluster/start/decide-start.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { modelSchema, raftSchema } from '../../../node/storage/schema.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
-import { bytesOf } from '../../ui/operator/directories.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { bytesOf } from '../../ui/operator/directories.js';
 import { request } from './recover-support.js';
 
 const fixtures = join(checkoutRoot, 'test', 'core', 'fixtures');

@@ -11,8 +11,8 @@ import { makeRestoredModel, type RestoredModel } from '../../../node/storage/exc
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
-import { restoreOperation } from '../../system/restore/operation.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { restoreOperation } from '../../system/restore/operation.js';
 import { createOf, request, survivor } from './recover-support.js';
 import { commitEntry, metaAfter, otherModel, restoredTimeline, stageRestore } from './restore-contract.js';
 import { begin, write } from './storage-contract.js';

@@ -43,8 +43,8 @@ import {
   type Workflow,
   workflowOf,
 } from '../../../node/workflows/index.js';
-import { begun, timeline } from '../model/support.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
+import { begun, timeline } from '../model/support.js';
 import { VirtualClock } from './clock.js';
 
 const commitMs = 5;

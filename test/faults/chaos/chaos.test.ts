@@ -1,4 +1,4 @@
-/** The short run: one round of every kind of fault on real processes. The long one: `npm run chaos -- --minutes N`. */
+/** The short run: one round of every kind of fault on real processes. The long one: `npm run faults chaos -- --minutes N`. */
 import test from 'ava';
 import { describeRound } from './report.js';
 import { startChaos } from './rounds.js';

@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
-import type { EntityInput, EntityOperation, EntityOutput } from '../simulator/entity-history.js';
 import type { Random } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';
+import type { EntityInput, EntityOperation, EntityOutput } from '../simulator/entity-history.js';
 
 /** A write that was answered with success. */
 export interface Acknowledged {

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:lanes`: how long writes stop when one connection breaks, a disk is full, or NATS servers restart, and what the
+ * `npm run faults lanes`: how long writes stop when one connection breaks, a disk is full, or NATS servers restart, and what the
  * status says meanwhile.
  */
 import { spawnSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { restartRolling } from './rolling.js';
 
 const values = readOptions(
   {
-    command: 'npm run chaos:lanes',
+    command: 'npm run faults lanes',
     purpose:
       'Breaks each connection of the leader alone, fills and slows disks, breaks logs and mounts, and pauses and restarts nats-servers, while clients write.',
     examples: [

@@ -1,4 +1,4 @@
-/** Two short rounds of `npm run chaos:lanes -- --only machine`: the faults that need mounts of their own. */
+/** Two short rounds of `npm run faults lanes -- --only machine`: the faults that need mounts of their own. */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { ownMounts, startInOwnMounts } from '../../support/small-disk.js';

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos -- --minutes N --seed S`: rounds of chaos on one cluster of real processes, until the time is over or
+ * `npm run faults chaos -- --minutes N --seed S`: rounds of chaos on one cluster of real processes, until the time is over or
  * something is wrong. The seed repeats which faults are planned and what clients ask; processes and the machine do the rest.
  */
 import { readOptions } from '../../support/options.js';
@@ -8,7 +8,7 @@ import { startChaos } from './rounds.js';
 
 const values = readOptions(
   {
-    command: 'npm run chaos',
+    command: 'npm run faults chaos',
     purpose:
       'Breaks five controllers and three nats-servers, all real processes, while clients write; then judges what clients saw.',
     examples: [
@@ -44,7 +44,7 @@ async function main(): Promise<boolean> {
       console.log(`round ${round}: ${describeRound(report)}`);
       if (report.problems.length === 0) continue;
       for (const problem of report.problems) console.log(`WRONG: ${problem}`);
-      console.log(`again: npm run chaos -- --seed ${seed} --minutes ${minutes} --round ${values.round}`);
+      console.log(`again: npm run faults chaos -- --seed ${seed} --minutes ${minutes} --round ${values.round}`);
       return false;
     }
     console.log('nothing is wrong');

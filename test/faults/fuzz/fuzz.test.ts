@@ -1,4 +1,4 @@
-/** The short run of hostile messages, and a flood. The long one: `npm run fuzz -- --messages 1000000`. */
+/** The short run of hostile messages, and a flood. The long one: `npm run faults fuzz -- --messages 1000000`. */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

@@ -1,11 +1,11 @@
-/** `npm run fuzz -- --messages N --seed S`: hostile messages on every subject, against a real cluster. */
+/** `npm run faults fuzz -- --messages N --seed S`: hostile messages on every subject, against a real cluster. */
 import { readOptions } from '../../support/options.js';
 import { describeFuzz } from './report.js';
 import { runFuzz, startFuzzCluster } from './run.js';
 
 const values = readOptions(
   {
-    command: 'npm run fuzz',
+    command: 'npm run faults fuzz',
     purpose: 'Sends hostile messages to every subject that somebody listens on; no process may end, and writes go on.',
     examples: [
       ['--messages 1000000', 'a million'],

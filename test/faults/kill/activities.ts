@@ -6,10 +6,10 @@ import { copyFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiParams } from '../../../messaging/index.js';
-import { fileAt, stage } from '../../system/restore/support.js';
 import type { TestCluster } from '../../support/cluster.js';
 import type { Random } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { fileAt, stage } from '../../system/restore/support.js';
 
 /** How often each is drawn beside the others. */
 export const activityWeights = {

@@ -4,9 +4,9 @@ import path from 'node:path';
 import type { ModelChange, Position } from '../../../messaging/index.js';
 import { compareModels } from '../../../messaging/model-comparison.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
+import type { TestCluster } from '../../support/cluster.js';
 import type { History } from '../chaos/clients.js';
 import { judge } from '../chaos/judge.js';
-import type { TestCluster } from '../../support/cluster.js';
 import type { Restoring } from './activities.js';
 import { contentsOf, judgeRestored } from './restored.js';
 

@@ -1,4 +1,4 @@
-/** A short run of random kills. `npm run kill` makes the long one. */
+/** A short run of random kills. `npm run faults kill` makes the long one. */
 import test from 'ava';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';

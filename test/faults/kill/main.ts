@@ -1,5 +1,5 @@
 /**
- * `npm run kill -- --rounds N --seed S`: runs kill rounds until all are done or one fails. The seed repeats the random
+ * `npm run faults kill -- --rounds N --seed S`: runs kill rounds until all are done or one fails. The seed repeats the random
  * choices, but not the timing. `--jobs` runs several clusters side by side. `--report` appends each round's result to a
  * file, and sums up the whole file at the end.
  */
@@ -20,7 +20,7 @@ import { startTogether } from './starts.js';
 
 const values = readOptions(
   {
-    command: 'npm run kill',
+    command: 'npm run faults kill',
     purpose:
       'Kills the processes of a cluster at random moments, again and again; nothing that was acknowledged may be lost.',
     examples: [
@@ -103,7 +103,7 @@ async function runRounds(): Promise<boolean> {
       if (done.problems.length === 0) continue;
       for (const problem of done.problems) console.log(`WRONG: ${problem}`);
       const disks = `${values['small-disks'] ? ' --small-disks' : ''}${values.pasts ? ' --pasts' : ''}`;
-      console.log(`again: npm run kill -- --seed ${seed} --rounds ${round}${disks}`);
+      console.log(`again: npm run faults kill -- --seed ${seed} --rounds ${round}${disks}`);
       return false;
     }
     return true;

@@ -7,12 +7,12 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OperationView, Position } from '../../../messaging/index.js';
-import { startClients } from '../chaos/clients.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { startClients } from '../chaos/clients.js';
 import { type Activity, begin, drawActivity, members, operationsEnd } from './activities.js';
 import { agreeTimeoutMs, differences, doctorOf, judgeRound } from './evidence.js';
 import { LostPasts } from './pasts.js';

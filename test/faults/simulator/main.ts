@@ -1,4 +1,4 @@
-/** `npm run simulate`: runs schedules from seeds, or one seed with all that happens in it. */
+/** `npm run faults simulate`: runs schedules from seeds, or one seed with all that happens in it. */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { readArguments, refuse, type Usage } from '../../support/options.js';
@@ -13,7 +13,7 @@ import { simulate } from './simulation.js';
 
 const progressEveryMs = 10_000;
 const usage: Usage = {
-  command: 'npm run simulate',
+  command: 'npm run faults simulate',
   purpose:
     'Runs schedules from seeds, each a world of its own, and checks at every step what must hold; or one of them, in detail.',
   examples: [
@@ -103,7 +103,7 @@ async function showMinimal(plan: Plan, profile: Profile | undefined, check: stri
 }
 
 function commandFor(seed: number, profile: World | undefined): string {
-  return `npm run simulate -- --seed ${seed}${profile === undefined ? '' : ` --profile ${profile}`}`;
+  return `npm run faults simulate -- --seed ${seed}${profile === undefined ? '' : ` --profile ${profile}`}`;
 }
 
 async function runMany(profile: World | undefined): Promise<boolean> {

@@ -1,5 +1,5 @@
 /**
- * `npm run simulate:mutants`: applies each mutation to a copy of the compiled code, runs schedules until a check fails, and
+ * `npm run faults mutants`: applies each mutation to a copy of the compiled code, runs schedules until a check fails, and
  * prints which check it was. A mutant that lives is a hole in the simulator.
  */
 import { spawn } from 'node:child_process';
@@ -16,7 +16,7 @@ const root = join(import.meta.dirname, '..', '..', '..');
 const copies = join(root, 'mutants', `${process.pid}`);
 
 const usage: Usage = {
-  command: 'npm run simulate:mutants',
+  command: 'npm run faults mutants',
   purpose: 'Applies each deliberate fault to a copy of the compiled code, and runs schedules until a check finds it.',
   examples: [
     ['', 'all of them'],

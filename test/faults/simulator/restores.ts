@@ -4,7 +4,14 @@
  * workflow (checks, pausing writes, records) is reduced to the entries that the state machine needs.
  */
 import type { Operation } from '../../../messaging/index.js';
-import { type Command, encodeCommand, isUnderWay, pauseStep, resumeStep, switchStep } from '../../../node/model/index.js';
+import {
+  type Command,
+  encodeCommand,
+  isUnderWay,
+  pauseStep,
+  resumeStep,
+  switchStep,
+} from '../../../node/model/index.js';
 import type { SnapshotFile } from '../../../node/storage/types.js';
 import { type EntityState, entityStateOf } from './client.js';
 import type { SimulatedController } from './controller.js';

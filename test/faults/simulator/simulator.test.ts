@@ -26,7 +26,7 @@ test.serial('schedules from fresh seeds end well, and reach what they are made t
   const summary = await runSchedules({ from: firstSeed, seeds: schedulesMax, jobs: 1, failuresMax: 1, timeMaxMs });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);
   const [failure] = summary.failures;
-  t.is(failure, undefined, `npm run simulate -- --seed ${failure?.seed} --trace`);
+  t.is(failure, undefined, `npm run faults simulate -- --seed ${failure?.seed} --trace`);
   t.true(summary.schedules >= schedulesMin, `${summary.schedules} schedules`);
   const reached = [
     'fault: message lost',
@@ -75,7 +75,7 @@ for (const [place, { what, plan }] of keptSchedules().entries()) {
   test.serial(`kept schedule ${place + 1}, of seed ${plan.seed}, ends well`, async (t) => {
     t.log(what);
     const { violation } = await simulate(plan);
-    t.is(violation, undefined, `npm run simulate -- --kept ${place + 1} --trace`);
+    t.is(violation, undefined, `npm run faults simulate -- --kept ${place + 1} --trace`);
   });
 }
 
@@ -151,7 +151,7 @@ test.serial(
     const found = await simulateIn(mutated, '--from', '1', '--seeds', '1000', '--failures', '1', '--jobs', '1');
     t.is(found.code, 1);
     const [, seed = ''] = /^seed (\d+): membership: a removed id is a member again/m.exec(found.output) ?? [];
-    t.true(found.output.includes(`\n  npm run simulate -- --seed ${seed} --trace\n`), found.output);
+    t.true(found.output.includes(`\n  npm run faults simulate -- --seed ${seed} --trace\n`), found.output);
     const [, kept = '', all = ''] = /made smaller: (\d+) of (\d+) actions/.exec(found.output) ?? [];
     t.true(Number(kept) < Number(all), `${kept} of ${all}`);
     t.regex(found.output, /^ {4}\{.*"change":"reuse removed id"/m, 'what it takes is kept');

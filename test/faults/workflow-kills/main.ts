@@ -1,4 +1,4 @@
-/** `npm run kill:workflows`: kills at every step of every workflow, one after the other, and prints the matrix. */
+/** `npm run faults workflows`: kills at every step of every workflow, one after the other, and prints the matrix. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { readOptions } from '../../support/options.js';
 import { cellNames, cellsOf, nameOf } from './cells.js';
@@ -8,7 +8,7 @@ import { runCells } from './run.js';
 
 const values = readOptions(
   {
-    command: 'npm run kill:workflows',
+    command: 'npm run faults workflows',
     purpose:
       'Kills the leader, the target and the terminal at every step of every workflow: none may end half, and nothing acknowledged may be lost.',
     examples: [

@@ -1,10 +1,10 @@
 /** The one workflow that runs where there is no leader: a survivor goes on alone. Killed at each step, it starts whole. */
 
-import { copyOf } from '../../ui/operator/directories.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type RunningProcess, runQuorate, startProcess, startQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
+import { copyOf } from '../../ui/operator/directories.js';
 import type { Cell } from './cells.js';
 import type { Row } from './round.js';
 import { patienceMs } from './world.js';

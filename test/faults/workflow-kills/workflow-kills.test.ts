@@ -1,5 +1,5 @@
 /**
- * A daily changing sample of the kills at each step of each workflow; `npm run kill:workflows` runs all. The kill points
+ * A daily changing sample of the kills at each step of each workflow; `npm run faults workflows` runs all. The kill points
  * come from the workflows' definitions, so a new step is included by itself.
  */
 import test from 'ava';

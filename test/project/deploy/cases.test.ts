@@ -1,4 +1,4 @@
-/** The expectations of `npm run hosts` for each partition of three hosts. */
+/** The expectations of `npm run faults hosts` for each partition of three hosts. */
 import test from 'ava';
 import { allCases, caseNamed } from '../hosts/cases.js';
 

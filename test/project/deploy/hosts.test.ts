@@ -1,9 +1,9 @@
-/** One of the 63 ways in which three hosts can be cut from each other; all of them: `npm run hosts`. */
+/** One of the 63 ways in which three hosts can be cut from each other; all of them: `npm run faults hosts`. */
 import path from 'node:path';
 import test from 'ava';
-import { isolationRefused } from '../hosts/isolated.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
+import { isolationRefused } from '../hosts/isolated.js';
 
 const refused = isolationRefused();
 const withNamespaces = refused === null ? test : test.skip;

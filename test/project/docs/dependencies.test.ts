@@ -70,7 +70,7 @@ test('no package runs a script at installation but those that package.json names
 
 test('the package holds what runs, what is read, and what it is made of, and nothing else', async (t) => {
   t.timeout(120_000);
-  const sbom = await runProcess(process.execPath, ['.ci/sbom.mjs'], { cwd: checkoutRoot, timeoutMs: 60_000 });
+  const sbom = await runProcess(process.execPath, ['scripts/sbom.mjs'], { cwd: checkoutRoot, timeoutMs: 60_000 });
   t.is(sbom.code, 0, sbom.stderr);
   const { components, metadata } = z
     .object({

@@ -1,5 +1,5 @@
 /**
- * `npm run hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three
+ * `npm run faults hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three
  * hosts can be. Checks the behaviour that docs/operations.md promises for each partition.
  */
 import { spawnSync } from 'node:child_process';
@@ -12,7 +12,7 @@ import { type Host, hosts, ThreeHosts } from './network.js';
 import { idOf, type Site, startSite } from './site.js';
 
 const usage = {
-  command: 'npm run hosts',
+  command: 'npm run faults hosts',
   purpose:
     'Cuts three hosts (network namespaces) from each other in every way, while clients beside each of them write. Needs Linux, and root or the right to namespaces.',
   examples: [

@@ -14,6 +14,6 @@ export function olderBuildOf(commit: string): string {
   const archive = path.join(folder, 'source.tar');
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: checkoutRoot, stdio: 'inherit' });
   execFileSync('tar', ['-xf', archive, '-C', folder]);
-  execFileSync('sh', ['.ci/setup', '--build'], { cwd: folder, stdio: 'inherit' });
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: folder, stdio: 'inherit' });
   return dist;
 }

@@ -1,17 +1,17 @@
-/** `npm run upgrade`: members, routers and commands of a released version beside those of this one, in simulated and real clusters. */
+/** `npm run faults upgrade`: members, routers and commands of a released version beside those of this one, in simulated and real clusters. */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
-import { type Acknowledged, startLoad } from '../../system/e2e/load.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type Launch, startCluster, type TestCluster } from '../../support/cluster.js';
 import { readOptions } from '../../support/options.js';
 import { quorateMain, runProcess } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
+import { type Acknowledged, startLoad } from '../../system/e2e/load.js';
 import { olderBuildOf } from './older-build.js';
 
 const { from, schedules } = readOptions(
   {
-    command: 'npm run upgrade',
+    command: 'npm run faults upgrade',
     purpose:
       'Builds a released version and runs it beside this one: simulated members that change their version at each start, then three real controllers that are upgraded one by one under writes, taken back, and upgraded again.',
     examples: [

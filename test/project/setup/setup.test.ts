@@ -6,8 +6,8 @@ import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-const setup = path.join(checkoutRoot, '.ci', 'setup');
-const lockModule = pathToFileURL(path.join(checkoutRoot, '.ci', 'lib', 'lock.mjs')).href;
+const setup = path.join(checkoutRoot, 'scripts', 'setup');
+const lockModule = pathToFileURL(path.join(checkoutRoot, 'scripts', 'lib', 'lock.mjs')).href;
 
 test('a nats-server that is named and is none is refused in one sentence, and nothing else is tried', async (t) => {
   for (const file of ['/no/such/file', '/bin/sh']) {

@@ -4,12 +4,12 @@
  */
 import { mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import path from 'node:path';
-import { installPackage } from '../package/installed.js';
 import { checkoutRoot, toolPath } from '../../support/checkout.js';
 import { readOptions, refuse } from '../../support/options.js';
 import { runProcess, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { installPackage } from '../package/installed.js';
 
 const usage = {
   command: 'npm run systemd',

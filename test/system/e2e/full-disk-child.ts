@@ -8,12 +8,12 @@ import path from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { inspectDirectory } from '../../../node/storage/index.js';
-import { type BackupFile, ended, fileAt, stage } from '../restore/support.js';
 import { callQuorate } from '../../support/cli.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';
 import { SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { type BackupFile, ended, fileAt, stage } from '../restore/support.js';
 import { startLoad } from './load.js';
 
 /** With this much room, a controller lays out its write-ahead log in advance, and the doctor finds enough free space. */

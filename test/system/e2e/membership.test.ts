@@ -1,9 +1,9 @@
 /** The workflows of membership on real processes, under load: nothing reports success before its effect was seen. */
 import test from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
-import { ended } from '../restore/support.js';
 import { startCluster, startOperation } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
+import { ended } from '../restore/support.js';
 import { startLoad } from './load.js';
 
 // Each test goes on from the state that the one before it left.

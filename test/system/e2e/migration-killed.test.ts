@@ -17,7 +17,7 @@ import { startLoad } from './load.js';
 
 /**
  * `QUORATE_MIGRATION_STEPS=all` kills at each of them; without it, at those inside the exchange, which no record shows: at the
- * others `npm run kill:workflows` kills.
+ * others `npm run faults workflows` kills.
  */
 const all = process.env['QUORATE_MIGRATION_STEPS'] === 'all';
 /** The controller starts in its old mode before the commit, and in its new mode after it. */

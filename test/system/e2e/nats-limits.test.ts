@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { ExpiryWatch } from '../../../messaging/health/expiry-watch.js';
-import { createAccount } from '../messaging/accounts.js';
 import { startCluster } from '../../support/cluster.js';
 import { nodesWith, untilHealth } from '../../support/health.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { createAccount } from '../messaging/accounts.js';
 
 test('under a limit of 10 subscriptions the status says that writes fail, until the limit is raised', async (t) => {
   const cluster = await startCluster({ controllers: 1 });

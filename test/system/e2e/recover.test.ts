@@ -2,10 +2,10 @@
 import { cpSync, rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
-import { copyOf } from '../../ui/operator/directories.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
+import { copyOf } from '../../ui/operator/directories.js';
 
 /** Creates services and answers the ids of those that were acknowledged. */
 async function write(cluster: TestCluster, prefix: string, count: number): Promise<readonly string[]> {

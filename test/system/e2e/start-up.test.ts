@@ -3,12 +3,12 @@ import test from 'ava';
 import { ruleFor, type Situation, type StartAction, startRules } from '../../../node/cluster/start/decide-start.js';
 import { lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from '../../core/cluster/situations.js';
-import { bytesOf } from '../../ui/operator/directories.js';
 import { begin, write } from '../../core/storage/storage-contract.js';
 import { callQuorate } from '../../support/cli.js';
 import { type NatsServer, startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { bytesOf } from '../../ui/operator/directories.js';
 
 let nats: NatsServer;
 let snapshot: string;

@@ -8,7 +8,8 @@ import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-const certificate = (name: string): string => path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates', name);
+const certificate = (name: string): string =>
+  path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates', name);
 const directory = temporaryDirectory('credentials');
 
 function written(name: string, content: string | Uint8Array): string {

@@ -1,15 +1,15 @@
 /**
  * Events counted at both ends, among real processes: the acknowledged writes, the controllers' journal, and the changes that
- * each of many routers got. None lost, none applied twice, none refused as old. `npm run bench:routers -- --routers 10000`
+ * each of many routers got. None lost, none applied twice, none refused as old. `npm run bench routers -- --routers 10000`
  * does the same with many.
  */
 import test, { type ExecutionContext } from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
-import { fileAt, stage } from '../restore/support.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../../support/counted-load.js';
 import { createFleet, type Fleet, type FleetReport } from '../../support/fleet.js';
 import { eventually } from '../../support/wait.js';
+import { fileAt, stage } from '../restore/support.js';
 import { hasPython, startPythonRouter } from './support/python.js';
 
 const patienceMs = 90_000;

@@ -18,9 +18,9 @@ import { createLog } from '../../../node/server/log/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { BackupFolder, type DirectoryStorage, openStorage } from '../../../node/storage/index.js';
 import { begin, write } from '../../core/storage/storage-contract.js';
+import { VirtualClock } from '../../core/workflows/clock.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { VirtualClock } from '../../core/workflows/clock.js';
 
 // Tests that run in turn share one worker thread of storage.
 const test = ava.serial;

@@ -13,8 +13,8 @@ import { EarlierCluster } from '../../../node/server/start/earlier-cluster.js';
 import { type ClusterPlan, Founding, foundersAmong } from '../../../node/server/start/founding.js';
 import type { HeardStatus } from '../../../node/server/watch/status-board.js';
 import type { Notes } from '../../../node/storage/index.js';
-import { type Random, seededRandom } from '../../support/random.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { type Random, seededRandom } from '../../support/random.js';
 
 const worlds = 300;
 const troubleMs = 20_000;

@@ -3,8 +3,8 @@ import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { Seat } from '../../../node/server/start/seat.js';
-import { startNatsServer } from '../../support/nats.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { startNatsServer } from '../../support/nats.js';
 
 /** Time passes at once: no test waits for anybody's patience. */
 function hurriedClock() {

@@ -7,12 +7,12 @@ import * as z from 'zod';
 import type { NatsFacts, ServerFacts } from '../../../console/nats-check/facts.js';
 import { judgeNats } from '../../../console/nats-check/judge.js';
 import { findingSchema } from '../../../messaging/schemas/operations.js';
-import { createAccount } from '../../system/messaging/accounts.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate } from '../../support/process.js';
 import { startSecuredServer } from '../../support/secured.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { createAccount } from '../../system/messaging/accounts.js';
 
 const outputSchema = z.object({
   role: z.string(),

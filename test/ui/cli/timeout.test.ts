@@ -8,12 +8,12 @@ import { withPatience } from '../../../console/cli/commands/patience.js';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { statusOf } from '../console/fixtures.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { statusOf } from '../console/fixtures.js';
 
 /** Far below the minutes that these commands may take while they make progress. */
 const endsWithinMs = 20_000;

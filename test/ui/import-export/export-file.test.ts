@@ -1,7 +1,13 @@
 /** An export file can be read back, and a truncated or changed one is noticed. */
 import test from 'ava';
 import { parse } from 'yaml';
-import { isExport, makeExport, parseFile, readExport, writeExport } from '../../../console/import-export/export-file.js';
+import {
+  isExport,
+  makeExport,
+  parseFile,
+  readExport,
+  writeExport,
+} from '../../../console/import-export/export-file.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
 

@@ -6,8 +6,8 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient, Entity, Position } from '../../../messaging/index.js';
 import { everyEntity, type ModelStore } from '../../../node/model/index.js';
 import { Model, stamp } from '../../core/model/support.js';
-import { seededRandom } from '../../support/random.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { seededRandom } from '../../support/random.js';
 
 const kinds = ['service', 'identity'];
 const contents = (store: ModelStore): Entity[] => kinds.flatMap((kind) => [...everyEntity(store, kind)]);

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import type { ClusterEvent } from '../../../messaging/index.js';
-import { startLoad } from '../../system/e2e/load.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
+import { startLoad } from '../../system/e2e/load.js';
 import { writeEntities } from './directories.js';
 
 let cluster: TestCluster;

@@ -20,7 +20,7 @@ export function findNatsServer(env: NodeJS.ProcessEnv): string {
     .split(delimiter)
     .filter((folder) => folder !== '')
     .map((folder) => join(folder, 'nats-server'));
-  // The nats-server that `.ci/setup` downloaded into the checkout.
+  // The nats-server that `scripts/setup` downloaded into the checkout.
   const fetched = join(packageRoot, '.tools', 'bin', 'nats-server');
   const found = [...onPath, fetched].find(isProgram);
   if (found !== undefined) return found;

@@ -1,5 +1,14 @@
 /** A member's log and hard state as they are on disk: only what `store` was given survives a crash. */
-import type { Entry, HardState, Index, KnownPast, LogDebt, LogStore, Ready, Term } from '../../../../node/raft/index.js';
+import type {
+  Entry,
+  HardState,
+  Index,
+  KnownPast,
+  LogDebt,
+  LogStore,
+  Ready,
+  Term,
+} from '../../../../node/raft/index.js';
 
 type StoredPart = Pick<Ready, 'snapshot' | 'entries' | 'hardState' | 'debt' | 'pasts'>;
 

@@ -1,4 +1,4 @@
-/** A few schedules of whole controllers. `npm run simulate -- --profile fleet` runs more. */
+/** A few schedules of whole controllers. `npm run faults simulate -- --profile fleet` runs more. */
 import test from 'ava';
 import { runSchedules } from '../runner.js';
 import { episodes } from './episodes.js';

@@ -11,7 +11,12 @@ import { createLog } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
 import { connectionNames } from '../../../../node/server/observe/index.js';
 import { decideBeginning } from '../../../../node/server/start/decide-beginning.js';
-import { type BackupFolder, type DirectoryStorage, lockDirectory, openStorage } from '../../../../node/storage/index.js';
+import {
+  type BackupFolder,
+  type DirectoryStorage,
+  lockDirectory,
+  openStorage,
+} from '../../../../node/storage/index.js';
 import { folderJobs } from '../../../../node/storage/snapshots/folder-jobs.js';
 import { perform } from '../../../../node/storage/snapshots/jobs.js';
 import { prepareAtOnce } from '../../../support/hash-at-once.js';

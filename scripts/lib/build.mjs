@@ -18,7 +18,7 @@ function filesBelow(folder) {
 /** Hash over the names, sizes and times of all files that the compiler reads. */
 function fingerprint() {
   const hash = createHash('sha256');
-  const configuration = ['tsconfig.json', 'package.json', 'package-lock.json', '.ci/lib/pack.mjs'].map((file) =>
+  const configuration = ['tsconfig.json', 'package.json', 'package-lock.json', 'scripts/lib/pack.mjs'].map((file) =>
     path.join(root, file),
   );
   const sources = sourceFolders
@@ -63,6 +63,6 @@ export function compileAndPack(project) {
   const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
   const compiled = run(process.execPath, [compiler, '--project', path.join(root, project)]);
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
-  const packed = run(process.execPath, [path.join(root, '.ci/lib/pack.mjs')]);
+  const packed = run(process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);
 }

@@ -10,7 +10,7 @@ import { installPackages, packagesAreInstalled } from './lib/packages.mjs';
 import { fail, root } from './lib/say.mjs';
 import { fetchTool, toolIsReady, tools } from './lib/tools.mjs';
 
-const usage = `usage: .ci/setup [--build] [--with TOOL]
+const usage = `usage: scripts/setup [--build] [--with TOOL]
   --build      packages and build only
   --with TOOL  also fetch a tool that only some commands need: ${tools
     .filter((tool) => tool.onRequest)

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fail, root, run, step } from './say.mjs';
 
-/** Tells .ci/prepare.mjs, which npm runs after an install, that set-up builds the program itself. */
+/** Tells scripts/prepare.mjs, which npm runs after an install, that set-up builds the program itself. */
 export const setupVariable = 'QUORATE_SETUP';
 
 function lockedPackages(file) {

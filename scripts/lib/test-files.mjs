@@ -24,7 +24,7 @@ function importAll(folder, files) {
 
 export function testFiles() {
   const all = readdirSync(built, { recursive: true }).filter((file) => file.endsWith('.test.js'));
-  const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => file.split(path.sep)[0]);
+  const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
   return [
     ...all.filter((file) => !isSynchronous(file)).map((file) => path.join(built, file)),
     ...[...byFolder].map(([folder, files]) => importAll(folder, files)),

@@ -36,7 +36,7 @@ const { metafile } = await build({
 }).catch((error) => fail(error instanceof Error ? error.message : String(error)));
 chmodSync(path.join(outdir, 'quorate.js'), 0o755);
 
-// List the bundled packages for .ci/sbom.mjs.
+// List the bundled packages for scripts/sbom.mjs.
 const names = Object.keys(metafile.inputs).flatMap(
   (file) => /^node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1] ?? [],
 );

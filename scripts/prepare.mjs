@@ -10,4 +10,4 @@ const isBuilt = exists('dist/packed/quorate.js');
 const hasCompiler = exists('node_modules/typescript') && exists('node_modules/esbuild');
 
 if (process.env[setupVariable] === undefined && !isBuilt && hasCompiler)
-  step('building the package', () => compileAndPack('.ci/tsconfig.package.json'));
+  step('building the package', () => compileAndPack('scripts/tsconfig.package.json'));

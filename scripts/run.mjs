@@ -1,0 +1,49 @@
+// `npm run bench NAME` and `npm run faults NAME`: runs one of the long measurements or fault runs.
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root } from './lib/say.mjs';
+
+/** `tool` is fetched first. */
+const programs = {
+  bench: {
+    writes: { file: 'dist/test/bench/main.js', tool: 'etcd' },
+    limits: { file: 'dist/test/bench/limits.js' },
+    routers: { file: 'dist/test/bench/routers.js' },
+    'fan-out': { file: 'dist/test/bench/fan-out.js' },
+    failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },
+    import: { file: 'dist/test/bench/import.js' },
+    restore: { file: 'dist/test/bench/restore.js' },
+    console: { file: 'dist/test/bench/console.js' },
+  },
+  faults: {
+    mutants: { file: 'dist/test/faults/simulator/mutants.js' },
+    lanes: { file: 'dist/test/faults/chaos/lanes-main.js' },
+    workflows: { file: 'dist/test/faults/workflow-kills/main.js' },
+    simulate: { file: 'dist/test/faults/simulator/main.js' },
+    chaos: { file: 'dist/test/faults/chaos/main.js' },
+    kill: { file: 'dist/test/faults/kill/main.js' },
+    fuzz: { file: 'dist/test/faults/fuzz/main.js' },
+    upgrade: { file: 'dist/test/project/released/upgrade.js' },
+    hosts: { file: 'dist/test/project/hosts/main.js' },
+  },
+};
+
+const [group, ...given] = process.argv.slice(2);
+const isNamed = given.length > 0 && !given[0].startsWith('-');
+const [name, ...args] = isNamed ? given : ['writes', ...given];
+if (!Object.hasOwn(programs[group], name)) {
+  console.error(
+    `usage: npm run ${group} NAME -- [OPTION ...]\nNAME is one of: ${Object.keys(programs[group]).join(', ')}`,
+  );
+  process.exit(2);
+}
+
+const { file, tool } = programs[group][name];
+if (tool !== undefined) {
+  const { status } = spawnSync('sh', [path.join(root, 'scripts', 'setup'), '--with', tool], { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
+const program = path.join(root, file);
+process.argv = [process.execPath, program, ...args];
+await import(pathToFileURL(program).href);
