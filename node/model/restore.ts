@@ -5,7 +5,7 @@
  * and its request ids are forgotten, so a retry after a restore is judged anew against the restored model.
  *
  * This file only judges, and is pure. Storage holds the data and exchanges it apart from the batches
- * (`node/cluster/restore-switch.ts`).
+ * (`node/member/restore-switch.ts`).
  */
 import type { Operation } from '../../messaging/index.js';
 import type { Entry } from '../raft/index.js';

@@ -1,6 +1,7 @@
 /** Elections: pre-vote and vote (dissertation, sections 3.4, 4.2.3 and 9.6). */
+
+import { askPasts, isLater, knowsItsPast, pastsOf } from './data-loss.js';
 import { countsForQuorum } from './generations.js';
-import { askPasts, isLater, knowsItsPast, pastsOf } from './past.js';
 import { jointVote } from './quorum.js';
 import { beginTerm } from './replication.js';
 import type { MemberState } from './state.js';

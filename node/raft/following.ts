@@ -2,9 +2,10 @@
  * A follower's handling of appends, heartbeats and snapshots (figure 2, AppendEntries; dissertation, chapter 5 for
  * snapshots).
  */
+
+import { hearOwed, mayPromiseTo } from './data-loss.js';
 import { invariant } from './invariant.js';
 import { adoptConfiguration } from './membership.js';
-import { hearOwed, mayPromiseTo } from './past.js';
 import type { MemberState } from './state.js';
 import type { Append, Entry, Heartbeat, Index, NodeId, SnapshotMeta, SnapshotOffer } from './types.js';
 

@@ -51,8 +51,8 @@ export {
   votersOf,
   withGeneration,
 } from './configuration.js';
+export { unknownDebt } from './data-loss.js';
 export { InvariantViolation } from './invariant.js';
-export { unknownDebt } from './past.js';
 export { Raft } from './raft.js';
 export { defaultLimits } from './state.js';
 export * from './types.js';

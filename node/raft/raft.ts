@@ -1,5 +1,6 @@
 /** One member of the Raft core: takes messages and ticks, and gives Readies. The modules that it calls hold the rules. */
 
+import { askPasts, awaitedEnds, hearPasts, noteSpeaker, takePasts } from './data-loss.js';
 import {
   campaign,
   campaignIfOwed,
@@ -21,7 +22,6 @@ import {
   proposeConfChange,
 } from './membership.js';
 import { isWellFormed } from './messages.js';
-import { askPasts, awaitedEnds, hearPasts, noteSpeaker, takePasts } from './past.js';
 import { handlePropose, handleProposeReply, propose } from './proposals.js';
 import { confirmReads, flushReads, handleReadIndex, handleReadIndexReply, readIndex, readsDue } from './reads.js';
 import { handleAppendReply, handleHeartbeatReply, ownLogPersisted, replicate, tickReplication } from './replication.js';

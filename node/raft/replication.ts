@@ -2,9 +2,10 @@
  * Replication by the leader (dissertation, sections 3.5 and 3.6): appends entries, sends them, and decides which are
  * committed.
  */
+
+import { owedBy, pastsOf } from './data-loss.js';
 import { invariant } from './invariant.js';
 import { entryBytes } from './log.js';
-import { owedBy, pastsOf } from './past.js';
 import type { Progress } from './progress.js';
 import { jointReached, jointVote } from './quorum.js';
 import type { LeaderState, MemberState } from './state.js';

@@ -1,6 +1,6 @@
 /** The status of a member for observers outside the core: a copy, made on request. */
 import { isLearner, isVoter } from './configuration.js';
-import { awaitedEnds } from './past.js';
+import { awaitedEnds } from './data-loss.js';
 import { quorumHasRoom } from './replication.js';
 import type { MemberState } from './state.js';
 import type { ProgressView, RaftStatus } from './types.js';

@@ -121,7 +121,7 @@ export interface KnownPast {
   readonly index: Index;
 }
 
-/** The sender's record of the other members; absent in messages of older versions. See `past.ts`. */
+/** The sender's record of the other members; absent in messages of older versions. See `data-loss.ts`. */
 interface Memory {
   readonly pasts?: readonly KnownPast[] | undefined;
 }
@@ -465,7 +465,7 @@ export interface RaftStatus {
  * The debt of a member that lost entries which it may have acknowledged. The member must first hold a log at least as up to date
  * (section 3.6.1) as one that ends with `index` in `term`. Until then, or until it knows `index` to be committed, the member
  * does not campaign, and votes only for a candidate that holds such a log. If the member cannot know what it lost, a leader
- * names the debt: see `past.ts`. docs/raft.md has the argument.
+ * names the debt: see `data-loss.ts`. docs/raft.md has the argument.
  */
 export interface LogDebt {
   readonly index: Index;
@@ -496,7 +496,7 @@ export interface RaftOptions {
   readonly configuration: Configuration;
   /** The debt stored last; see `LogDebt`. */
   readonly debt?: LogDebt;
-  /** The number of the life that begins, and of the previous life on this disk; see `past.ts`. Absent: lives are not counted. */
+  /** The number of the life that begins, and of the previous life on this disk; see `data-loss.ts`. Absent: lives are not counted. */
   readonly life?: { readonly number: number; readonly continues: number };
   /** The stored record of other members' promises. */
   readonly pasts?: readonly KnownPast[];

@@ -14,7 +14,7 @@ import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol
 import { subjectsOf } from '../../messaging/subjects.js';
 import { LogOutput } from '../../messaging/text/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
-import { systemClock } from '../cluster/clock.js';
+import { systemClock } from '../member/clock.js';
 import {
   BackupFolder,
   type DirectoryLock,
@@ -30,9 +30,9 @@ import { createLog, type Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
 import { type Beginning, decideBeginning } from './start/decide-beginning.js';
-import { returnHome } from './start/home-server.js';
+import { returnHome } from './start/preferred-nats-server.js';
 
-export { timingOf } from '../cluster/timing.js';
+export { timingOf } from '../member/timing.js';
 export type { ControllerConfig } from './config.js';
 
 export interface RunningController {

@@ -3,7 +3,7 @@
  *
  * When `raft.persist` returns, its batch is on disk. The model and its position change together or not at all. A snapshot is
  * installed whole or not at all. A damaged entry or snapshot gives an error, never data. Storage needs a local disk that
- * keeps synced data. It never decides whether a directory may be served (`node/cluster/start/decide-start.ts` does, from the
+ * keeps synced data. It never decides whether a directory may be served (`node/member/start/decide-start.ts` does, from the
  * findings of `inspectDirectory`), and never begins a history by itself.
  *
  *     lock.db      the lock of the directory
@@ -31,6 +31,10 @@ import { type DirectoryLock, lockDirectory, lockFileName } from './directory/loc
 import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
 import { OpenFiles } from './directory/open-files.js';
 import { finishReset } from './directory/reset.js';
+import { doubtCopy, dropDamagedTail } from './log/lost-past.js';
+import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
+import { type PreparedHash, prepareInThread } from './model/hash-model.js';
+import { SqliteModelStore } from './model/model-store.js';
 import {
   checkInstalled,
   initialMeta,
@@ -42,9 +46,9 @@ import {
   stagingFolderName,
   writeInitialModel,
   writeStandaloneModel,
-} from './exchange/install.js';
-import { logAfter, modeBefore } from './exchange/mode-change.js';
-import { recoveredName, writeRecoveredModel } from './exchange/recover.js';
+} from './model-swap/install.js';
+import { logAfter, modeBefore } from './model-swap/mode-change.js';
+import { recoveredName, writeRecoveredModel } from './model-swap/recover.js';
 import {
   logAfterRecovery,
   type Recovered,
@@ -52,11 +56,7 @@ import {
   type RecoverStep,
   refuseRecovery,
   resultOf,
-} from './exchange/recovered-model.js';
-import { doubtCopy, dropDamagedTail } from './log/lost-past.js';
-import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
-import { type PreparedHash, prepareInThread } from './model/hash-model.js';
-import { SqliteModelStore } from './model/model-store.js';
+} from './model-swap/recovered-model.js';
 import { SnapshotShelf } from './snapshots/snapshot-shelf.js';
 import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
 import { type JobRunner, StorageWorker } from './snapshots/worker.js';
@@ -93,15 +93,15 @@ export {
   transferFolderName,
 } from './directory/names.js';
 export * from './directory/reset.js';
+export { type HistoryRow, HistoryStore } from './history-store.js';
+export type { ModelHash, PreparedHash } from './model/hash-model.js';
 export {
   type Begun,
   type Recovered,
   type RecoverRequest,
   type RecoverStep,
   recoverSteps,
-} from './exchange/recovered-model.js';
-export { type HistoryRow, HistoryStore } from './history-store.js';
-export type { ModelHash, PreparedHash } from './model/hash-model.js';
+} from './model-swap/recovered-model.js';
 export { BackupFolder } from './snapshots/backup-folder.js';
 export { type CataloguedSnapshot, listSnapshots } from './snapshots/catalogue.js';
 export type * from './types.js';

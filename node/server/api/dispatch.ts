@@ -10,7 +10,7 @@ import {
   apiVerbs,
   sinceOf,
 } from '../../../messaging/schemas/api.js';
-import type { RequestContext } from '../../cluster/callers/requests.js';
+import type { RequestContext } from '../../member/callers/requests.js';
 import type { Reading } from '../limits/answers.js';
 
 export type ApiHandlers = {

@@ -1,6 +1,6 @@
 /** Proposes changes of entities, in the form that all members understand. */
 import { QuorateError } from '../../../messaging/errors.js';
-import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
+import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
   commandIdOf,
   type EntityCommand,

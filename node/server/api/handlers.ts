@@ -5,9 +5,9 @@ import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { RequestContext } from '../../cluster/callers/requests.js';
-import { readBarrier, refusalOf } from '../../cluster/callers/requests.js';
-import type { ProposalOutcome, Replica } from '../../cluster/replica.js';
+import type { RequestContext } from '../../member/callers/requests.js';
+import { readBarrier, refusalOf } from '../../member/callers/requests.js';
+import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
   type ChangeRow,
   type EntityCommand,
@@ -31,7 +31,7 @@ import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { RouterService } from '../routers/index.js';
-import type { Founding } from '../start/founding.js';
+import type { Founding } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';

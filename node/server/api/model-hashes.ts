@@ -1,8 +1,8 @@
 /** Answers `model.hash` with the hash of this member's model at exactly the requested index, so that members can be compared. */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Replica } from '../../cluster/replica.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
 import type { PreparedHash, Storage } from '../../storage/index.js';
 
 type Answer = ApiResult<'model.hash'>;

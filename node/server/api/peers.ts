@@ -2,13 +2,13 @@
 import { decode, encode } from '@msgpack/msgpack';
 import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
-import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
-import type { PeerVerb } from '../../cluster/transport/index.js';
-import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../cluster/transport/peer-messages.js';
+import type { SnapshotServer } from '../../member/snapshot-transfer.js';
+import type { PeerVerb } from '../../member/transport/index.js';
+import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../member/transport/peer-messages.js';
 import type { History } from '../history/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
+import { clusterPlanSchema, type Founding, promiseAskSchema } from '../start/bootstrap-expect.js';
 import type { Candidate } from '../start/candidate.js';
-import { clusterPlanSchema, type Founding, promiseAskSchema } from '../start/founding.js';
 import type { Recovery } from '../start/recovery.js';
 
 /** The parts of a controller that answer other controllers. */

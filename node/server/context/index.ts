@@ -5,9 +5,9 @@ import { type ApiClient, createApiClient } from '../../../messaging/api-client.j
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import { type Subjects, subjectsOf } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
-import { defaultTiming } from '../../cluster/timing.js';
-import { NatsTransport } from '../../cluster/transport/nats-transport.js';
+import type { Clock } from '../../member/clock.js';
+import { defaultTiming } from '../../member/timing.js';
+import { NatsTransport } from '../../member/transport/nats-transport.js';
 import { type BackupFolder, backupsFolderName, type DirectoryStorage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';

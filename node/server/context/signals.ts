@@ -5,8 +5,8 @@
 import { EventEmitter } from 'node:events';
 import type { Timeline } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
-import type { AppliedEntry } from '../../cluster/replica.js';
-import type { OtherLog } from '../../cluster/transport/other-log.js';
+import type { AppliedEntry } from '../../member/replica.js';
+import type { OtherLog } from '../../member/transport/other-log.js';
 import type { Leadership } from '../../raft/index.js';
 
 export interface SignalTypes {

@@ -1,11 +1,11 @@
 /**
  * One controller, from start to stop: begins as the start-up table decided, and changes its state (blank, member, standalone,
- * removed, damaged) with all that follows from it. `parts.ts` shows what it consists of.
+ * removed, damaged) with all that follows from it. `wiring.ts` shows what it consists of.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
-import type { Member } from '../../cluster/member.js';
+import type { Member } from '../../member/member.js';
 import { dropDamagedTail } from '../../storage/log/lost-past.js';
 import { answerPeer } from '../api/peers.js';
 import { type Context, type ControllerOptions, createContext } from '../context/index.js';
@@ -14,6 +14,8 @@ import { SenderLimits } from '../limits/senders.js';
 import type { ConnectionName, ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
+import type { ClusterPlan } from '../start/bootstrap-expect.js';
+import type { Beginning } from '../start/decide-beginning.js';
 import {
   type BeginningSources,
   beginCluster,
@@ -22,13 +24,11 @@ import {
   bootstrap,
   listenIfAlone,
   refuseToBeTwin,
-} from '../start/beginnings.js';
-import type { Beginning } from '../start/decide-beginning.js';
-import type { ClusterPlan } from '../start/founding.js';
+} from '../start/initialize.js';
 import type { Watches } from '../watch/index.js';
 import { reuseOf } from '../watch/lost-past.js';
-import { createParts, type Parts } from './parts.js';
 import type { Services } from './services.js';
+import { createParts, type Parts } from './wiring.js';
 
 /** Limits for requests from other controllers, except chunks of snapshots: a request may cost a write to disk, or a file. */
 const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;

@@ -1,10 +1,10 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { SnapshotServer } from '../../cluster/snapshot-transfer.js';
+import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
+import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
-import type { ScheduledBackups } from '../leader/backups.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';

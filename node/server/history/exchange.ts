@@ -5,8 +5,8 @@
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { validate } from '../../../messaging/errors.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Transport } from '../../cluster/transport/index.js';
+import type { Clock } from '../../member/clock.js';
+import type { Transport } from '../../member/transport/index.js';
 import type { HistoryStore } from '../../storage/index.js';
 
 export interface ExchangePeers {

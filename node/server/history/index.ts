@@ -14,7 +14,7 @@ import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { eventSchema, type QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { ModelStore } from '../../model/index.js';
 import { type HistoryRow, HistoryStore, historyFileName } from '../../storage/index.js';
 import type { HistoryLimits } from '../config.js';

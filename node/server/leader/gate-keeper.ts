@@ -4,8 +4,8 @@
  */
 import { type FeatureGate, featureGateNames, featureGates, understandsGate } from '../../../messaging/feature-gates.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Replica } from '../../cluster/replica.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
 import { encodeCommand, isUnderWay } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Log } from '../log/index.js';
 import type { OperationService } from '../operations/index.js';

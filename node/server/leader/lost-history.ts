@@ -9,9 +9,9 @@
  */
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Replica } from '../../cluster/replica.js';
-import { createTimeline } from '../../cluster/start/timeline.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
+import { createTimeline } from '../../member/start/timeline.js';
 import { encodeCommand, type ModelStore } from '../../model/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';

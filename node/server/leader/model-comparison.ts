@@ -6,7 +6,7 @@
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { NoteStore } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';

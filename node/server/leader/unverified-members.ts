@@ -4,7 +4,7 @@
  */
 import { isRecovering } from '../../../messaging/health/voters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 
 /** The pause after a comparison, as a multiple of its duration, so that a flapping member causes little hashing. */
 const pauseFactor = 3;

@@ -3,7 +3,7 @@
  * warnings are written once a second. Secrets are removed from every line.
  */
 import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/text/log-line.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
 
 export type { LogLevel } from '../../../messaging/text/log-line.js';

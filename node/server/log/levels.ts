@@ -1,5 +1,5 @@
 /** Changes the log level of a running controller: by request, optionally for a limited time, or by a signal. */
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { Log, LogLevel } from './index.js';
 
 export interface LevelView {

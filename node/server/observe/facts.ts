@@ -1,8 +1,8 @@
 /** Facts about a controller at the moment of a scrape or probe. Metrics and health are made from them alone. */
 import type { Health } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Histogram } from '../../cluster/histogram.js';
-import type { ReplicaQueues } from '../../cluster/replica.js';
+import type { Histogram } from '../../member/histogram.js';
+import type { ReplicaQueues } from '../../member/replica.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { RouterServiceCounters, RouterStates } from '../routers/index.js';
 

@@ -3,7 +3,7 @@
  * never delays a write, and an error while reading is answered as a failure.
  */
 import { supportedVersions } from '../../../messaging/protocol.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { ControllerConfig, HttpWanted } from '../config.js';
 import type { Log } from '../log/index.js';
 import { exposition, expositionType } from './exposition.js';

@@ -1,5 +1,5 @@
 /** Defines a metric, and the functions with which the tables beside this file read its value. */
-import type { Histogram } from '../../cluster/histogram.js';
+import type { Histogram } from '../../member/histogram.js';
 import type { ControllerFacts, Facts } from './facts.js';
 
 export interface Sample {

@@ -1,8 +1,8 @@
 /** Measures the resources of the process, and the delay of its event loop with a timer that is due every 100 ms. */
 import { readdirSync, statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import type { Clock } from '../../cluster/clock.js';
-import { Histogram } from '../../cluster/histogram.js';
+import type { Clock } from '../../member/clock.js';
+import { Histogram } from '../../member/histogram.js';
 import type { RuntimeFacts } from './facts.js';
 
 const sampleEveryMs = 100;

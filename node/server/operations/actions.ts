@@ -5,14 +5,14 @@ import { isUnheard } from '../../../messaging/health/voters.js';
 import type { WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
 import { softwareVersion } from '../../../messaging/version.js';
-import { propose, refusalOf } from '../../cluster/callers/requests.js';
-import type { Replica } from '../../cluster/replica.js';
+import { propose, refusalOf } from '../../member/callers/requests.js';
+import type { Replica } from '../../member/replica.js';
 import {
   invitationOf,
   type MembershipAnswer,
   membershipSchema,
   probeSchema,
-} from '../../cluster/transport/peer-messages.js';
+} from '../../member/transport/peer-messages.js';
 import { encodeMembershipContext, isUnderWay, type OperationRecord, raisedGates } from '../../model/index.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Actions } from '../../workflows/actions.js';

@@ -1,8 +1,8 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { propose, refusalOf } from '../../cluster/callers/requests.js';
-import type { Replica } from '../../cluster/replica.js';
-import { createTimelineUnasked } from '../../cluster/start/timeline.js';
+import { propose, refusalOf } from '../../member/callers/requests.js';
+import type { Replica } from '../../member/replica.js';
+import { createTimelineUnasked } from '../../member/start/timeline.js';
 import type { Storage } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';

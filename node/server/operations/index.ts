@@ -1,8 +1,8 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
-import type { RequestContext } from '../../cluster/callers/requests.js';
-import { readBarrier } from '../../cluster/callers/requests.js';
+import type { RequestContext } from '../../member/callers/requests.js';
+import { readBarrier } from '../../member/callers/requests.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
 import { createActions } from './actions.js';

@@ -1,7 +1,7 @@
 /** Actions of a migration and of the way back, on the controller concerned: see `node/workflows/actions.ts`. */
 import { statfsSync } from 'node:fs';
 import type { Position, Timeline } from '../../../messaging/position.js';
-import { createTimeline } from '../../cluster/start/timeline.js';
+import { createTimeline } from '../../member/start/timeline.js';
 import { legacyIndexMaxOf, type ModelMeta } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { ModeChange } from '../../storage/index.js';

@@ -9,10 +9,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { Clock } from '../../cluster/clock.js';
-import { chunkBytesMax, defaultPace, pullChunks } from '../../cluster/snapshot-transfer.js';
-import type { Transport } from '../../cluster/transport/index.js';
-import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../cluster/transport/peer-messages.js';
+import type { Clock } from '../../member/clock.js';
+import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-transfer.js';
+import type { Transport } from '../../member/transport/index.js';
+import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
 import type {

@@ -1,7 +1,7 @@
 /** Alarms shown in the status: one for each code and subject, until it is cleared. */
 import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { LogFields } from '../../../messaging/text/log-line.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { FailureCode, WarningCode } from '../log/codes.js';
 import type { Log } from '../log/index.js';
 import type { EventPublisher } from './events.js';

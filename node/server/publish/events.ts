@@ -17,7 +17,7 @@ import { entityTypeOfKind } from '../../../messaging/schemas/model.js';
 import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import { formatDuration } from '../../../messaging/text/words.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { ChangeRow } from '../../model/store.js';
 import type { Log } from '../log/index.js';
 import type { RouterServiceEvent } from '../routers/index.js';

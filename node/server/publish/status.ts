@@ -12,14 +12,14 @@ import type {
   RaftRole,
 } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
-import type { Replica } from '../../cluster/replica.js';
-import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../cluster/timing.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
+import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../member/timing.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { AlarmCode } from './alarms.js';
-import type { Holdings } from './holdings.js';
+import type { Holdings } from './log-extent.js';
 
 export interface StatusSources {
   readonly config: ControllerConfig;

@@ -4,8 +4,8 @@
  * of the dissertation). So it makes a linearizable read: when that is answered, everything committed before the read is
  * applied here.
  */
-import type { Clock } from '../../cluster/clock.js';
-import type { Replica } from '../../cluster/replica.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
 
 /**
  * After this time without another leader, a controller may serve routers with the model that it has. An election takes a

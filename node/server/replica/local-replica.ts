@@ -3,12 +3,12 @@
  * controller.
  */
 import { toQuorateError } from '../../../messaging/errors.js';
-import { eventLoopScheduler } from '../../cluster/clock.js';
-import { Member, type MemberListener } from '../../cluster/member.js';
-import { CurrentReplica, type Replica } from '../../cluster/replica.js';
-import { SnapshotFetcher } from '../../cluster/snapshot-transfer.js';
-import { Standalone } from '../../cluster/standalone.js';
-import { syncAllowanceMsOf } from '../../cluster/timing.js';
+import { eventLoopScheduler } from '../../member/clock.js';
+import { Member, type MemberListener } from '../../member/member.js';
+import { CurrentReplica, type Replica } from '../../member/replica.js';
+import { SnapshotFetcher } from '../../member/snapshot-transfer.js';
+import { Standalone } from '../../member/standalone.js';
+import { syncAllowanceMsOf } from '../../member/timing.js';
 import type { Context } from '../context/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';

@@ -3,7 +3,7 @@ import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync }
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Invitation, MembershipAnswer, Probe } from '../../cluster/transport/peer-messages.js';
+import type { Invitation, MembershipAnswer, Probe } from '../../member/transport/peer-messages.js';
 import { unknownDebt } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';

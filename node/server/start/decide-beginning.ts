@@ -1,6 +1,6 @@
 /** Decides how a controller begins, from its settings and what its data directory holds. */
 import { QuorateError } from '../../../messaging/errors.js';
-import { decideStart, type StartAction } from '../../cluster/start/decide-start.js';
+import { decideStart, type StartAction } from '../../member/start/decide-start.js';
 import { inspectDirectory } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 

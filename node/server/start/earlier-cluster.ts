@@ -9,7 +9,7 @@ import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { formatPosition, positionSchema } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { CataloguedSnapshot, NoteStore } from '../../storage/index.js';
 import type { Alarms } from '../publish/alarms.js';
 

@@ -10,7 +10,7 @@ import { ok } from '../../../messaging/finding.js';
 import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Member } from '../../../messaging/schemas/status.js';
 import { countsInWords } from '../../../messaging/text/words.js';
-import { createTimelineUnasked } from '../../cluster/start/timeline.js';
+import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { findKind } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { InitialState, SnapshotFile, Storage } from '../../storage/index.js';

@@ -8,7 +8,7 @@ import type { Position } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
-import { decideStart } from '../../cluster/start/decide-start.js';
+import { decideStart } from '../../member/start/decide-start.js';
 import {
   contentsOf,
   type DirectoryFacts,
@@ -19,7 +19,7 @@ import {
 } from '../../storage/index.js';
 import { inspectSnapshot } from '../../storage/snapshots/inspect.js';
 import type { Requester } from '../../workflows/engine/control.js';
-import { listenForOthers } from './beginnings.js';
+import { listenForOthers } from './initialize.js';
 import { refuseUnusable, stateFromFile } from './restore-beginning.js';
 
 export interface OfflineRestore {

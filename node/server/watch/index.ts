@@ -7,7 +7,7 @@ import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
-import { Holdings } from '../publish/holdings.js';
+import { Holdings } from '../publish/log-extent.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';

@@ -1,14 +1,14 @@
 /**
  * Reports a member whose log cannot be trusted, and takes it out of service where no leader can mend the log. Dropped
- * entries, an older copy and an emptied disk are a debt that ends by itself (`node/raft/past.ts`). A log that a recovery left
+ * entries, an older copy and an emptied disk are a debt that ends by itself (`node/raft/data-loss.ts`). A log that a recovery left
  * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../cluster/clock.js';
-import { writeWhenRoom } from '../../cluster/disk/full-disk.js';
-import type { Member } from '../../cluster/member.js';
+import type { Clock } from '../../member/clock.js';
+import { writeWhenRoom } from '../../member/disk/full-disk.js';
+import type { Member } from '../../member/member.js';
 import type { NoteStore, RaftStore, Storage } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';

@@ -9,7 +9,7 @@
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { Alarms } from '../publish/alarms.js';
 
 export interface RivalClustersOptions {

@@ -4,7 +4,7 @@ import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messagi
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import { SenderLimits } from '../limits/senders.js';
 
 export interface HeardStatus {

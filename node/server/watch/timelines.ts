@@ -10,8 +10,8 @@
  */
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
-import { type OtherLog, otherLogOf } from '../../cluster/transport/other-log.js';
+import type { Clock } from '../../member/clock.js';
+import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { type Configuration, isRemoved } from '../../raft/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';

@@ -5,7 +5,7 @@
  */
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { Alarms } from '../publish/alarms.js';
 
 export interface VersionWatchOptions {

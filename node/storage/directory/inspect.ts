@@ -19,10 +19,10 @@ import {
   tableNames,
   toStorageError,
 } from '../database.js';
-import { stagingFolderName } from '../exchange/install.js';
 import { blankHardState, mayDrop } from '../log/log-rules.js';
 import { damagedEntriesOf } from '../log/raft-store.js';
 import { type StateKey, StateRows, type StateValue } from '../log/state-rows.js';
+import { stagingFolderName } from '../model-swap/install.js';
 import { modelSchema, raftSchema } from '../schema.js';
 import { countByKindOf, metaOf } from '../snapshots/inspect.js';
 import type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge } from './facts.js';

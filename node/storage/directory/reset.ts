@@ -26,7 +26,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import { stagingFolderName } from '../exchange/install.js';
+import { stagingFolderName } from '../model-swap/install.js';
 import type { DirectoryFacts } from './facts.js';
 import { syncFolder } from './files.js';
 import type { DirectoryLock } from './lock.js';

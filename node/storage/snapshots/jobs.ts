@@ -1,8 +1,8 @@
 /** The jobs of storage that read or write whole files. They block their thread: see `worker.ts`. */
 import { removeDatabase } from '../directory/files.js';
-import { rewriteCopy } from '../exchange/mode-change.js';
-import { makeRestoredModel } from '../exchange/restored-model.js';
 import { checkModel } from '../model/check-model.js';
+import { rewriteCopy } from '../model-swap/mode-change.js';
+import { makeRestoredModel } from '../model-swap/restored-model.js';
 import { compareRestore } from './compare-restore.js';
 import { inspectSnapshot } from './inspect.js';
 import type { Job, JobResult } from './worker.js';

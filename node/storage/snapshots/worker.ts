@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
-import type { RestoredModel } from '../exchange/restored-model.js';
+import type { RestoredModel } from '../model-swap/restored-model.js';
 import type { KindDifference, ModeChange, SnapshotFile } from '../types.js';
 import type { SnapshotAuthor } from './write-snapshot.js';
 

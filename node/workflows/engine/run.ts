@@ -19,8 +19,8 @@ import { finished, type Part, stepOf, stepsOf, withStep } from './record.js';
  * Ends a run because this controller may no longer run the operation: it lost leadership, was told to stop, or another run
  * wrote the record.
  */
-class LetGo extends Error {
-  override readonly name = 'LetGo';
+class OwnershipLost extends Error {
+  override readonly name = 'OwnershipLost';
 }
 /** Ends a step because the operator has cancelled the operation. */
 class Cancelled extends Error {
@@ -79,7 +79,7 @@ export class Run {
       if (this.operation.state === 'running') await this.forward();
       if (this.operation.state === 'rolling-back') await this.back();
     } catch (error) {
-      if (!(error instanceof LetGo)) throw error;
+      if (!(error instanceof OwnershipLost)) throw error;
     }
   }
 
@@ -94,7 +94,7 @@ export class Run {
       for (const verification of this.workflow.verifications) await this.perform('verifications', verification, false);
       await this.write(finished(this.operation, 'done', this.actions.now()));
     } catch (error) {
-      if (error instanceof LetGo) throw error;
+      if (error instanceof OwnershipLost) throw error;
       const failure = error instanceof Cancelled ? null : toQuorateError(error).toWire();
       await this.write({ ...this.operation, state: 'rolling-back', error: failure });
     }
@@ -116,7 +116,7 @@ export class Run {
         withStep(this.operation, part, one.name, { state: 'done', detail, finishedAt: this.actions.now() }),
       );
     } catch (error) {
-      if (error instanceof LetGo) throw error;
+      if (error instanceof OwnershipLost) throw error;
       const detail = error instanceof Cancelled ? 'cancelled' : toQuorateError(error).message;
       // Written together with the change to `rolling-back` that follows.
       this.operation = withStep(this.operation, part, one.name, {
@@ -137,7 +137,7 @@ export class Run {
         finished(this.operation, this.operation.error === null ? 'cancelled' : 'failed', this.actions.now()),
       );
     } catch (error) {
-      if (error instanceof LetGo) throw error;
+      if (error instanceof OwnershipLost) throw error;
       const { message, remedy } = toQuorateError(error);
       const because = this.operation.error?.message ?? 'it was cancelled';
       const failure = new QuorateError(
@@ -162,11 +162,11 @@ export class Run {
   }
 
   private checkpoint(): void {
-    if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+    if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();
     if (!this.cancellable) return;
     if (this.operation.cancellation !== undefined) throw new Cancelled();
     // The controller that accepted the cancellation wrote it into the record, so the next run continues from there.
-    if (this.actions.operationRecord(this.id)?.operation.cancellation !== undefined) throw new LetGo();
+    if (this.actions.operationRecord(this.id)?.operation.cancellation !== undefined) throw new OwnershipLost();
   }
 
   /** An action that fails because leadership is lost is no failure of the step. */
@@ -174,7 +174,7 @@ export class Run {
     try {
       return await work;
     } catch (error) {
-      if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+      if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();
       throw error;
     }
   }
@@ -211,7 +211,7 @@ export class Run {
    * time.
    */
   private async attempt(next: Operation): Promise<boolean> {
-    if (this.signal.aborted || !this.actions.leadership().leading) throw new LetGo();
+    if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();
     this.stampedAt = Math.max(this.actions.now(), this.stampedAt + 1);
     const operation = { ...next, updatedAt: this.stampedAt };
     try {
@@ -234,7 +234,7 @@ export class Run {
   private recognise(): void {
     const stored = this.actions.operationRecord(this.id);
     const ours = stored?.operation.runner === this.self && this.unsure.has(stored.operation.updatedAt);
-    if (stored === undefined || !ours) throw new LetGo();
+    if (stored === undefined || !ours) throw new OwnershipLost();
     this.revision = stored.revision;
     this.unsure.clear();
   }

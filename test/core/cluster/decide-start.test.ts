@@ -11,7 +11,7 @@ import {
   type StartOutcome,
   type StartWish,
   startRules,
-} from '../../../node/cluster/start/decide-start.js';
+} from '../../../node/member/start/decide-start.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -1,6 +1,6 @@
 /** The start-up table on real directories: every combination that a directory can be in, asked for everything. */
 import test from 'ava';
-import { decideStart, ruleFor, type Situation, situationOf } from '../../../node/cluster/start/decide-start.js';
+import { decideStart, ruleFor, type Situation, situationOf } from '../../../node/member/start/decide-start.js';
 import { type DirectoryFacts, inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from './situations.js';
 

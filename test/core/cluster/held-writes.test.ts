@@ -1,6 +1,6 @@
 /** Writes that wait for disk space merge into one: the last version of each entry, and no promise about a replaced entry. */
 import test from 'ava';
-import { HeldWrites } from '../../../node/cluster/disk/held-writes.js';
+import { HeldWrites } from '../../../node/member/disk/held-writes.js';
 import type { Entry, Message, Ready } from '../../../node/raft/index.js';
 
 const entry = (index: number, term: number): Entry => ({ type: 'empty', index, term });

@@ -3,11 +3,11 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
-import { eventLoopScheduler, systemClock } from '../../../node/cluster/clock.js';
-import { type AppliedEntry, Member, type ProposalOutcome } from '../../../node/cluster/member.js';
-import { SnapshotFetcher, SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
-import type { MemberTiming } from '../../../node/cluster/timing.js';
-import { NatsTransport } from '../../../node/cluster/transport/nats-transport.js';
+import { eventLoopScheduler, systemClock } from '../../../node/member/clock.js';
+import { type AppliedEntry, Member, type ProposalOutcome } from '../../../node/member/member.js';
+import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
+import type { MemberTiming } from '../../../node/member/timing.js';
+import { NatsTransport } from '../../../node/member/transport/nats-transport.js';
 import { type Command, encodeCommand } from '../../../node/model/index.js';
 import {
   applyConfChange,

@@ -1,7 +1,7 @@
 /** Whom a member hears: its own cluster, whatever else uses the same name and ids. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { NatsTransport } from '../../../node/cluster/transport/nats-transport.js';
+import { NatsTransport } from '../../../node/member/transport/nats-transport.js';
 import type { Message } from '../../../node/raft/index.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';

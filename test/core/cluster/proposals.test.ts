@@ -1,6 +1,6 @@
 /** Each proposal gets exactly one outcome, in any order of answers, entries and leaders. */
 import test from 'ava';
-import { PendingProposals, type ProposalOutcome } from '../../../node/cluster/callers/proposals.js';
+import { PendingProposals, type ProposalOutcome } from '../../../node/member/callers/proposals.js';
 import { seededRandom } from '../../support/random.js';
 
 interface Asked {

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { RestoreSwitch, type SwitchOutcome } from '../../../node/cluster/restore-switch.js';
-import { SnapshotFetcher } from '../../../node/cluster/snapshot-transfer.js';
-import type { Transport } from '../../../node/cluster/transport/index.js';
+import { RestoreSwitch, type SwitchOutcome } from '../../../node/member/restore-switch.js';
+import { SnapshotFetcher } from '../../../node/member/snapshot-transfer.js';
+import type { Transport } from '../../../node/member/transport/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 

@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import { type Situation, type StartWish, situationValues } from '../../../node/cluster/start/decide-start.js';
+import { type Situation, type StartWish, situationValues } from '../../../node/member/start/decide-start.js';
 import { openStorage } from '../../../node/storage/index.js';
 import { StateRows } from '../../../node/storage/log/state-rows.js';
 import { modelSchema, raftSchema } from '../../../node/storage/schema.js';

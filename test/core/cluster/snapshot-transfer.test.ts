@@ -7,8 +7,8 @@ import {
   pullChunks,
   SnapshotFetcher,
   SnapshotServer,
-} from '../../../node/cluster/snapshot-transfer.js';
-import type { Transport } from '../../../node/cluster/transport/index.js';
+} from '../../../node/member/snapshot-transfer.js';
+import type { Transport } from '../../../node/member/transport/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 

@@ -1,8 +1,8 @@
 /** The steps that a leader takes while its entries get no answer, on a clock that the test moves. */
 import test from 'ava';
-import type { Clock } from '../../../node/cluster/clock.js';
-import { StalledWrites } from '../../../node/cluster/stalled-writes.js';
-import { defaultTiming } from '../../../node/cluster/timing.js';
+import type { Clock } from '../../../node/member/clock.js';
+import { StalledWrites } from '../../../node/member/stalled-writes.js';
+import { defaultTiming } from '../../../node/member/timing.js';
 import { initialConfiguration, type RaftStatus } from '../../../node/raft/index.js';
 
 interface Stall {

@@ -1,5 +1,5 @@
 /** `node dist/test/core/cluster/start-up-table.js` prints each case of a start, in the order in which they are tried. */
-import { type StartRule, startRules } from '../../../node/cluster/start/decide-start.js';
+import { type StartRule, startRules } from '../../../node/member/start/decide-start.js';
 
 function toRow(rule: StartRule, at: number): string {
   const conditions = Object.entries(rule.when).map(([key, values]) => `${key}: ${values.join(' or ')}`);

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { createTimeline, createTimelineUnasked } from '../../../node/cluster/start/timeline.js';
+import { createTimeline, createTimelineUnasked } from '../../../node/member/start/timeline.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
 test('the first timeline of a cluster has epoch 1', (t) => {

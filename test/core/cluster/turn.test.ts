@@ -1,9 +1,9 @@
 /** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
 import test from 'ava';
-import { Compaction, heldBytesMin } from '../../../node/cluster/disk/compaction.js';
-import { Member } from '../../../node/cluster/member.js';
-import { SnapshotFetcher, SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
-import type { PeerVerb, Transport } from '../../../node/cluster/transport/index.js';
+import { Compaction, heldBytesMin } from '../../../node/member/disk/compaction.js';
+import { Member } from '../../../node/member/member.js';
+import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
+import type { PeerVerb, Transport } from '../../../node/member/transport/index.js';
 import { encodeCommand } from '../../../node/model/index.js';
 import { initialConfiguration, type Message, type NodeId } from '../../../node/raft/index.js';
 import type { BackgroundSync, Storage } from '../../../node/storage/index.js';

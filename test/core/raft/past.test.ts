@@ -1,4 +1,4 @@
-/** A member that lost part of its past: filled up before it votes or acknowledges again (`node/raft/past.ts`). */
+/** A member that lost part of its past: filled up before it votes or acknowledges again (`node/raft/data-loss.ts`). */
 import test from 'ava';
 import { type Message, unknownDebt } from '../../../node/raft/index.js';
 import { Cluster } from './harness/cluster.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { decideStart } from '../../../node/member/start/decide-start.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { modelSchema, raftSchema } from '../../../node/storage/schema.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';

@@ -3,10 +3,10 @@ import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
 import { modelHash } from '../../../node/model/hash.js';
-import { replaceModel } from '../../../node/storage/exchange/install.js';
 import { openStorage, type Storage } from '../../../node/storage/index.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
+import { replaceModel } from '../../../node/storage/model-swap/install.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { metaAt } from './model-store-contract.js';
 import { entriesFrom } from './raft-store-contract.js';
@@ -145,7 +145,7 @@ test('an install waits for a snapshot that is being written, which stands where 
 
 test('begin: a crash after its commit is finished by the next opening', async (t) => {
   const directory = temporaryDirectory('begin');
-  const { writeInitialModel } = await import('../../../node/storage/exchange/install.js');
+  const { writeInitialModel } = await import('../../../node/storage/model-swap/install.js');
   const { initialConfiguration } = await import('../../../node/raft/index.js');
   openStorage({ ...about, directory }).close();
   const snapshot = { index: 1, term: 1, configuration: initialConfiguration(['n1']) };

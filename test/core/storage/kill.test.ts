@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { decideStart } from '../../../node/member/start/decide-start.js';
 import { modelHash } from '../../../node/model/hash.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { startProcess } from '../../support/process.js';

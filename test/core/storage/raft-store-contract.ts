@@ -1,8 +1,8 @@
 /** The contract of every store of the log, run against SQLite and against memory. */
 import type { TestFn } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
+import { unknownDebt } from '../../../node/raft/data-loss.js';
 import { InvariantViolation } from '../../../node/raft/invariant.js';
-import { unknownDebt } from '../../../node/raft/past.js';
 import type { Entry, HardState } from '../../../node/raft/types.js';
 import type { CompactionPoint, PersistBatch, RaftStore } from '../../../node/storage/types.js';
 

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ava from 'ava';
-import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { decideStart } from '../../../node/member/start/decide-start.js';
 import { applyBatch, modelHash } from '../../../node/model/index.js';
 import { inspectDirectory, openStorage, type RecoverStep } from '../../../node/storage/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';

@@ -2,15 +2,15 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava, { type ExecutionContext } from 'ava';
-import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { decideStart } from '../../../node/member/start/decide-start.js';
 import { modelHash } from '../../../node/model/hash.js';
 import { type Command, encodeCommand } from '../../../node/model/index.js';
 import type { Entry } from '../../../node/raft/index.js';
-import { replaceModel, restoredName } from '../../../node/storage/exchange/install.js';
-import { makeRestoredModel, type RestoredModel } from '../../../node/storage/exchange/restored-model.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
+import { replaceModel, restoredName } from '../../../node/storage/model-swap/install.js';
+import { makeRestoredModel, type RestoredModel } from '../../../node/storage/model-swap/restored-model.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { restoreOperation } from '../../system/restore/operation.js';
 import { createOf, request, survivor } from './recover-support.js';

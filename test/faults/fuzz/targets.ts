@@ -2,7 +2,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { apiVerbs } from '../../../messaging/schemas/api.js';
 import { lanes, routerVerbs, type Subjects } from '../../../messaging/subjects.js';
-import type { PeerVerb } from '../../../node/cluster/transport/index.js';
+import type { PeerVerb } from '../../../node/member/transport/index.js';
 import type { Random } from '../../support/random.js';
 
 export interface Target {

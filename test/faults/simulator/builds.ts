@@ -2,12 +2,13 @@
  * Members of an older build beside those of this one, as in a rolling upgrade. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of the
  * older build. Each start of a controller then draws its build, so that members are upgraded and taken back at any moment.
  */
+import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/raft-codec.js';
-import { Member } from '../../../node/cluster/member.js';
-import { SnapshotFetcher, SnapshotServer } from '../../../node/cluster/snapshot-transfer.js';
+import { Member } from '../../../node/member/member.js';
+import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import type { Message } from '../../../node/raft/types.js';
 import type { Plan } from './plan.js';
 
@@ -44,8 +45,10 @@ async function load(dist: string): Promise<Build> {
         : resolved;
     },
   });
+  // Releases before 0.3.0 name this folder differently.
+  const member = existsSync(path.join(dist, 'node', 'member')) ? 'node/member' : 'node/cluster';
   const parts: readonly object[] = await Promise.all(
-    ['messaging/raft-codec.js', 'node/cluster/member.js', 'node/cluster/snapshot-transfer.js'].map(
+    ['messaging/raft-codec.js', `${member}/member.js`, `${member}/snapshot-transfer.js`].map(
       (file) => import(urlOf(file)),
     ),
   );

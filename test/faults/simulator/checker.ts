@@ -4,7 +4,7 @@
  * log while the remains of the old one must stay consistent.
  */
 import type { Timeline } from '../../../messaging/position.js';
-import type { AppliedEntry } from '../../../node/cluster/member.js';
+import type { AppliedEntry } from '../../../node/member/member.js';
 import { decodeCommand, type ModelMeta, type ModelStore, type Outcome } from '../../../node/model/index.js';
 import type {
   Configuration,

@@ -16,18 +16,10 @@ import {
   metaAfterRestore,
   recordBuckets,
 } from '../../../node/model/index.js';
+import { unknownDebt } from '../../../node/raft/data-loss.js';
 import { invariant } from '../../../node/raft/invariant.js';
-import { unknownDebt } from '../../../node/raft/past.js';
 import type { Entry, HardState, Index, KnownPast, LogDebt, NodeId, Term } from '../../../node/raft/types.js';
 import type { DirectoryFacts } from '../../../node/storage/directory/inspect.js';
-import {
-  logAfterRecovery,
-  type Recovered,
-  type RecoverRequest,
-  recoverCopy,
-  refuseRecovery,
-  resultOf,
-} from '../../../node/storage/exchange/recovered-model.js';
 import {
   blankHardState,
   checkEntries,
@@ -38,6 +30,14 @@ import {
   refuseOther,
 } from '../../../node/storage/log/log-rules.js';
 import type { PreparedHash } from '../../../node/storage/model/hash-model.js';
+import {
+  logAfterRecovery,
+  type Recovered,
+  type RecoverRequest,
+  recoverCopy,
+  refuseRecovery,
+  resultOf,
+} from '../../../node/storage/model-swap/recovered-model.js';
 import type {
   ChunkSource,
   CompactionPoint,

@@ -1,6 +1,6 @@
 /** Carries out what the plan has: does things to controllers, links, clocks, disks and the membership. */
 
-import { isLater, lastPromising } from '../../../node/raft/past.js';
+import { isLater, lastPromising } from '../../../node/raft/data-loss.js';
 import type { ConfChange, Configuration, MembershipChange, NodeId } from '../../../node/raft/types.js';
 import { isRemovedBy, isSameConfiguration } from './checker.js';
 import { membershipContext, type SimulatedController } from './controller.js';

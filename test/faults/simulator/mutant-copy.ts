@@ -6,7 +6,7 @@ import type { Mutation } from './mutations.js';
 const built = join(import.meta.dirname, '..', '..', '..');
 const copied = [
   'messaging',
-  'node/cluster',
+  'node/member',
   'node/model',
   'node/raft',
   'node/server',

@@ -93,7 +93,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'promises sent before they are stored',
-    file: 'node/cluster/member.js',
+    file: 'node/member/member.js',
     find: 'this.#send(ready.messages);\n        this.#then(',
     replace: 'this.#send(ready.messages); this.#send(ready.messagesAfterPersist); this.#then(',
     why: 'The driver sends votes and acknowledgements before the disk has them.',
@@ -107,7 +107,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'lost log rejoining as an empty voter',
-    file: 'node/cluster/start/decide-start.js',
+    file: 'node/member/start/decide-start.js',
     find: 'const rule = ruleFor(situation);',
     replace:
       "const rule = situation.raft === 'none' && situation.model === 'raft' ? startRules[startRules.length - 1] : ruleFor(situation);",
@@ -115,7 +115,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'damaged log started all the same',
-    file: 'node/cluster/start/decide-start.js',
+    file: 'node/member/start/decide-start.js',
     find: "damage: raft.damage.length + model.damage.length > 0 ? 'found' : 'none',",
     replace: "damage: 'none',",
     why: 'A member with a rotten entry begins to serve, and stops in the midst of it.',
@@ -132,7 +132,7 @@ export const mutations: readonly Mutation[] = [
   // ---------------------------------------------------------------------------------- a member that lost part of its past
   {
     name: 'older disk not noticed',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: 'if (s.hasAnswered || (lived <= continues && !isLater(past, standing)))',
     replace: 'if (true)',
     why: 'What the others remember of a member is not compared with what its disk holds.',
@@ -164,7 +164,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'debt named too early',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: 'log.commit >= mending.index',
     replace: 'true',
     why: 'A member counts again before the others have what keeps forgotten votes from deciding.',
@@ -180,7 +180,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'acknowledgement of an earlier life counted',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: 'if (life < (s.pasts.get(id)?.life ?? 0))',
     replace: 'if (false)',
     why: 'Of two processes that run from one disk, one holds what the other is taken to hold.',
@@ -188,7 +188,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'not all asked for the ends of their logs',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: 'if (missingEnds(s).length > 0)',
     replace: 'if (missingEnds(s).length > 1)',
     why: 'The one that is away may hold what was lost.',
@@ -196,7 +196,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'ends of the logs asked for only once',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: 'if (s.askedAgainIn === 0)',
     replace: 'if (false)',
     why: 'Somebody has stored since what a leader commits with a forgotten acknowledgement.',
@@ -204,7 +204,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'life that promised nothing hides an earlier one',
-    file: raft('past'),
+    file: raft('data-loss'),
     find: '[lastPromising(past), past.before, lastPromising(known), known.before]',
     replace: '[past.life, past.before, known.life, known.before]',
     why: 'A member that goes back and starts twice is not told what it has lost.',
@@ -214,7 +214,7 @@ export const mutations: readonly Mutation[] = [
   // -------------------------------------------------------------------------------------------------------------- a full disk
   {
     name: 'promises sent although the disk is full',
-    file: 'node/cluster/member.js',
+    file: 'node/member/member.js',
     find: '#goOnWithoutDisk(ready, storeLater) {\n        this.#send(ready.messages);',
     replace:
       '#goOnWithoutDisk(ready, storeLater) { this.#send(ready.messages); this.#send(ready.messagesAfterPersist);',
@@ -222,21 +222,21 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'what found no room is dropped',
-    file: 'node/cluster/member.js',
+    file: 'node/member/member.js',
     find: 'if (held.snapshot === undefined)\n            this.#persist(held);',
     replace: 'if (held.snapshot === undefined) ;',
     why: 'What could not be stored counts as stored when there is room again.',
   },
   {
     name: 'of what found no room only the last is kept',
-    file: 'node/cluster/disk/held-writes.js',
+    file: 'node/member/disk/held-writes.js',
     find: 'this.#entries = [...this.#entries.filter(({ index }) => index < first.index), ...ready.entries];',
     replace: 'this.#entries = ready.entries;',
     why: 'The log gets a gap where the disk was full for more than one turn.',
   },
   {
     name: 'acknowledged although it was replaced before there was room',
-    file: 'node/cluster/disk/held-writes.js',
+    file: 'node/member/disk/held-writes.js',
     find: 'this.#messages = this.#messages.filter((message) => !acknowledges(message, first.index));',
     replace: '',
     why: 'A leader counts entries that were never stored, because the next one took their place while the disk was full.',
@@ -244,14 +244,14 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'model that fell back stays behind',
-    file: 'node/cluster/applier.js',
+    file: 'node/member/applier.js',
     find: 'if (this.appliedIndex < this.#told && !this.#fullDisk.isModelFull)',
     replace: 'if (false)',
     why: 'What a failed transaction took back from the model is missing from it.',
   },
   {
     name: 'told again of what is applied again',
-    file: 'node/cluster/applier.js',
+    file: 'node/member/applier.js',
     find: 'const news = applied.filter(({ index }) => index > this.#told);',
     replace: 'const news = applied;',
     why: 'Events come twice after a disk was full.',
@@ -484,7 +484,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'conf change applied twice',
-    file: 'node/cluster/member.js',
+    file: 'node/member/member.js',
     find: 'applied: this.appliedIndex,\n            configuration: meta?.configuration ?? emptyConfiguration,',
     replace:
       'applied: storage.raft.firstIndex() - 1,\n            configuration: meta?.configuration ?? emptyConfiguration,',
@@ -557,7 +557,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'read answered before it is applied',
-    file: 'node/cluster/callers/reads.js',
+    file: 'node/member/callers/reads.js',
     find: 'this.#ready.filter((each) => each.index <= applied);',
     replace: 'this.#ready.filter(() => true);',
     why: 'The model is read before it holds what the read must see.',
@@ -618,7 +618,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'damaged snapshot offered again',
-    file: 'node/cluster/snapshot-transfer.js',
+    file: 'node/member/snapshot-transfer.js',
     find: 'this.#spoilt = described.sha256;',
     replace: '',
     why: 'A snapshot that rots on the disk of the leader is sent to a follower over and over.',
@@ -626,7 +626,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'resumed transfer begins at zero',
-    file: 'node/cluster/snapshot-transfer.js',
+    file: 'node/member/snapshot-transfer.js',
     find: 'let asked = staging.receivedBytes;',
     replace: 'let asked = 0;',
     why: 'What was received before an interruption is put there twice.',
@@ -635,7 +635,7 @@ export const mutations: readonly Mutation[] = [
   // --------------------------------------------------------------------------------------------------------------- restores
   {
     name: 'entries behind a restore are applied while it runs',
-    file: 'node/cluster/applier.js',
+    file: 'node/member/applier.js',
     find: 'if (this.#switch.standsAt === undefined && !this.#catchingUp)',
     replace: 'if (true)',
     why: 'What comes after a restore changes the model that it is about to replace.',
@@ -643,7 +643,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'restore carried out without being judged',
-    file: 'node/cluster/applier.js',
+    file: 'node/member/applier.js',
     find: 'if (!judgeRestore(model, before, command).ok)',
     replace: 'if (false)',
     why: 'One that was given up, or was asked for twice, happens all the same.',
@@ -651,7 +651,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'restored model taken before its place is committed here',
-    file: 'node/cluster/restore-switch.js',
+    file: 'node/member/restore-switch.js',
     find: 'if (committed() >= index && this.#isStoredAsCommitted(index))',
     replace: 'if (true)',
     why: 'The model gets ahead of the log.',
@@ -694,7 +694,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'messages of another log heard',
-    file: 'node/cluster/transport/other-log.js',
+    file: 'node/member/transport/other-log.js',
     find: "return relation === 'same' ? undefined : relation;",
     replace: 'return undefined;',
     why: 'Members from before a recovery disturb those after it.',
@@ -718,7 +718,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'entries above the commit index not kept by a recovery',
-    file: 'node/storage/exchange/recovered-model.js',
+    file: 'node/storage/model-swap/recovered-model.js',
     find: 'for (let applied = copy.model().meta()?.position.index ?? 0; applied < raft.lastIndex();) {',
     replace: 'for (let applied = copy.model().meta()?.position.index ?? 0; applied < raft.hardState().commit;) {',
     why: 'The survivor lets go of what the lost leader had acknowledged.',
@@ -726,7 +726,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'recovered log begins in a term that is not new',
-    file: 'node/storage/exchange/recovered-model.js',
+    file: 'node/storage/model-swap/recovered-model.js',
     find: 'return { index: lastIndex + 1, term: Math.max(raft.hardState().term, meta?.term ?? 0, lastTerm) + 1 };',
     replace: 'return { index: lastIndex + 1, term: Math.max(raft.hardState().term, meta?.term ?? 0, lastTerm) };',
     why: 'The survivor begins in a term in which it may have voted for another.',
@@ -758,14 +758,14 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'lost leadership not told to who waits',
-    file: 'node/cluster/callers/proposals.js',
+    file: 'node/member/callers/proposals.js',
     find: "if (leadership.role === 'leader' && waiting.term === leadership.term)",
     replace: 'if (true)',
     why: 'A client waits for an entry that will never be.',
   },
   {
     name: 'acknowledged when appended',
-    file: 'node/cluster/callers/index.js',
+    file: 'node/member/callers/index.js',
     find: 'else\n                this.#proposals.await(result.index, result.term, callback);',
     replace:
       "else callback({ ok: true, entry: { index: result.index, term: result.term, outcome: { type: 'refused', index: result.index, code: 'not-found', message: '' } } });",

@@ -7,12 +7,12 @@
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState, NodeStatus } from '../../../messaging/schemas/status.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import type { Clock } from '../../../node/cluster/clock.js';
-import type { Transport } from '../../../node/cluster/transport/index.js';
-import type { OtherLog } from '../../../node/cluster/transport/other-log.js';
+import type { Clock } from '../../../node/member/clock.js';
+import type { Transport } from '../../../node/member/transport/index.js';
+import type { OtherLog } from '../../../node/member/transport/other-log.js';
 import type { NodeId } from '../../../node/raft/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import { Holdings } from '../../../node/server/publish/holdings.js';
+import { Holdings } from '../../../node/server/publish/log-extent.js';
 import { buildStatus } from '../../../node/server/publish/status.js';
 import { Recovery } from '../../../node/server/start/recovery.js';
 import { StatusBoard } from '../../../node/server/watch/status-board.js';

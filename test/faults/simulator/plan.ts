@@ -4,8 +4,8 @@
  * schedule draws which kinds of faults it has at all ("swarm testing", Groce and others 2012): many bugs need one kind of
  * fault again and again, and are drowned when all kinds come at once.
  */
-import type { CompactionPolicy } from '../../../node/cluster/disk/compaction.js';
-import type { MemberTiming } from '../../../node/cluster/timing.js';
+import type { CompactionPolicy } from '../../../node/member/disk/compaction.js';
+import type { MemberTiming } from '../../../node/member/timing.js';
 import type { Message, RaftLimits } from '../../../node/raft/types.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import type { Fullness, WriteFault } from './disk.js';

@@ -19,19 +19,19 @@ export interface Direction {
 /** The rooms of `node/server`, from the bottom up. Each may import those before it. */
 const serverRooms = [
   ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'operations'],
-  ...['leader', 'start', 'api', 'observe', 'controller', 'run'],
+  ...['backups', 'leader', 'start', 'api', 'observe', 'controller', 'run'],
 ].map((room) => `node/server/${room}`);
-const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/cluster', 'node/workflows'];
+const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 
 export const directions: readonly Direction[] = [
   { folder: 'messaging', ours: [], packages: true },
   { folder: 'node/raft', ours: [], packages: false },
   { folder: 'node/storage', ours: ['messaging', 'node/raft', 'node/model'], packages: true },
   { folder: 'node/model', ours: ['messaging', 'node/raft', 'node/storage'], packages: true },
-  { folder: 'node/cluster', ours: ['messaging', 'node/raft', 'node/storage', 'node/model'], packages: true },
+  { folder: 'node/member', ours: ['messaging', 'node/raft', 'node/storage', 'node/model'], packages: true },
   {
     folder: 'node/workflows',
-    ours: ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/cluster'],
+    ours: ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member'],
     packages: true,
   },
   ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),

@@ -1,6 +1,6 @@
 /** Each rule of the start-up table on a real directory: a real process starts as the table says, or the command refuses. */
 import test from 'ava';
-import { ruleFor, type Situation, type StartAction, startRules } from '../../../node/cluster/start/decide-start.js';
+import { ruleFor, type Situation, type StartAction, startRules } from '../../../node/member/start/decide-start.js';
 import { lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from '../../core/cluster/situations.js';
 import { begin, write } from '../../core/storage/storage-contract.js';

@@ -5,7 +5,7 @@ import type { Entity, Position } from '../../../messaging/index.js';
 import type { ModelMeta } from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { endpointsOf, readerOf } from '../../../node/server/routers/index.js';
-import { metaAfter } from '../../../node/storage/exchange/mode-change.js';
+import { metaAfter } from '../../../node/storage/model-swap/mode-change.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 
 const position: Position = { timeline: { id: 'A', epoch: 1 }, indexType: 'raft', index: 40 };

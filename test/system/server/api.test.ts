@@ -4,7 +4,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type ApiResponse, apiResponseSchema, apiVerbs } from '../../../messaging/schemas/api.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { systemClock } from '../../../node/cluster/clock.js';
+import { systemClock } from '../../../node/member/clock.js';
 import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';
 import { createLog } from '../../../node/server/log/index.js';

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import ava from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
-import { type BackupOptions, ScheduledBackups } from '../../../node/server/leader/backups.js';
+import { type BackupOptions, ScheduledBackups } from '../../../node/server/backups/schedule.js';
 import { createLog } from '../../../node/server/log/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { BackupFolder, type DirectoryStorage, openStorage } from '../../../node/storage/index.js';

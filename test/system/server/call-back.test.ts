@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
-import { systemClock } from '../../../node/cluster/clock.js';
+import { systemClock } from '../../../node/member/clock.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { LeaderDuties, type LeaderDutiesOptions } from '../../../node/server/leader/duties.js';
 import { createLog } from '../../../node/server/log/index.js';

@@ -1,7 +1,7 @@
 /** A controller's connections go back to its own NATS server when that is there again: one after the other. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { returnHome } from '../../../node/server/start/home-server.js';
+import { returnHome } from '../../../node/server/start/preferred-nats-server.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import type { Clock } from '../../../node/cluster/clock.js';
+import type { Clock } from '../../../node/member/clock.js';
 import type { Role } from '../../../node/raft/index.js';
-import { LeadershipNews, leaderlessAfterMs } from '../../../node/server/leader/news.js';
+import { LeadershipNews, leaderlessAfterMs } from '../../../node/server/leader/leadership-events.js';
 
 /** One member's news, and a clock that is moved by hand. */
 function member() {

@@ -3,7 +3,7 @@ import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../../messaging/schemas/api.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { systemClock } from '../../../node/cluster/clock.js';
+import { systemClock } from '../../../node/member/clock.js';
 import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';
 import { SenderLimits } from '../../../node/server/limits/senders.js';

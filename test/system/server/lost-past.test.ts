@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
-import { systemClock } from '../../../node/cluster/clock.js';
-import { writeWhenRoom } from '../../../node/cluster/disk/full-disk.js';
+import { systemClock } from '../../../node/member/clock.js';
+import { writeWhenRoom } from '../../../node/member/disk/full-disk.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { LostPast } from '../../../node/server/watch/lost-past.js';

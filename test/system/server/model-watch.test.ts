@@ -1,7 +1,7 @@
 /** When the leader compares the members' models, and how long a difference is remembered. */
 import test from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
-import { type Clock, systemClock } from '../../../node/cluster/clock.js';
+import { type Clock, systemClock } from '../../../node/member/clock.js';
 import { hasDiverged } from '../../../node/server/leader/diverged-log.js';
 import { ModelWatch, type ModelWatchOptions } from '../../../node/server/leader/model-comparison.js';
 import { createLog } from '../../../node/server/log/index.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { systemClock } from '../../../node/cluster/clock.js';
+import { systemClock } from '../../../node/member/clock.js';
 import type { ChangeRow } from '../../../node/model/store.js';
 import { createLog } from '../../../node/server/log/index.js';
 import { EventPublisher } from '../../../node/server/publish/events.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { Seat } from '../../../node/server/start/seat.js';
+import { Seat } from '../../../node/server/start/bootstrap-lock.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { startNatsServer } from '../../support/nats.js';
 

@@ -2,7 +2,7 @@
 import { chownSync, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { decideStart } from '../../../node/cluster/start/decide-start.js';
+import { decideStart } from '../../../node/member/start/decide-start.js';
 import { inspectDirectory, lockDirectory, resetDirectory } from '../../../node/storage/index.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';

@@ -11,7 +11,7 @@ import { findingLines } from '../../output/operation-lines.js';
 import { defineCommand } from '../command.js';
 import { noSuchDirectory } from './reset.js';
 
-const loadTable = () => import('../../../../node/cluster/start/decide-start.js');
+const loadTable = () => import('../../../../node/member/start/decide-start.js');
 type StartOutcome = ReturnType<Awaited<ReturnType<typeof loadTable>>['decideStart']>;
 
 export const doctorCommand = defineCommand({

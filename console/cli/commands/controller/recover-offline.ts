@@ -9,10 +9,10 @@ import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-rep
 import { inUse, noSuchDirectory } from './reset.js';
 
 type RecoverableDirectory = ReturnType<
-  typeof import('../../../../node/cluster/start/recover-directory.js')['examineForRecovery']
+  typeof import('../../../../node/member/start/recover-directory.js')['examineForRecovery']
 >;
 type RecordOf = NonNullable<
-  Parameters<typeof import('../../../../node/cluster/start/recover-directory.js')['recoverDirectory']>[1]['record']
+  Parameters<typeof import('../../../../node/member/start/recover-directory.js')['recoverDirectory']>[1]['record']
 >;
 
 export async function recoverOffline(
@@ -23,7 +23,7 @@ export async function recoverOffline(
   const { out } = context;
   const [storage, { examineForRecovery, recoverDirectory }, { recoveryRecord }] = await Promise.all([
     import('../../../../node/storage/index.js'),
-    import('../../../../node/cluster/start/recover-directory.js'),
+    import('../../../../node/member/start/recover-directory.js'),
     import('../../../../node/server/start/recovery-record.js'),
   ]);
   const startedAt = Date.now();

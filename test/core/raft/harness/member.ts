@@ -35,7 +35,7 @@ export interface MemberOptions {
   readonly machine?: Machine;
   readonly random: () => number;
   readonly limits: Partial<RaftLimits>;
-  /** Each start is a life that the others remember: see `node/raft/past.ts`. */
+  /** Each start is a life that the others remember: see `node/raft/data-loss.ts`. */
   readonly hasLives?: boolean;
   readonly surroundings: Surroundings;
 }

@@ -2,8 +2,9 @@
  * Sets disks back or empties them, while a majority of the voters keeps its past. A member counts as lost until its disk
  * shows that its debt is settled.
  */
+
+import { isLater, lastPromising } from '../../../../node/raft/data-loss.js';
 import { type NodeId, unknownDebt } from '../../../../node/raft/index.js';
-import { isLater, lastPromising } from '../../../../node/raft/past.js';
 import type { Disk } from './disk.js';
 import { blankMachine, type Machine } from './machine.js';
 import type { Member } from './member.js';

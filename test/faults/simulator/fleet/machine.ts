@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, write
 import { join } from 'node:path';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
-import { systemClock } from '../../../../node/cluster/clock.js';
+import { systemClock } from '../../../../node/member/clock.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import type { ControllerOptions } from '../../../../node/server/context/index.js';
 import { Controller } from '../../../../node/server/controller/index.js';

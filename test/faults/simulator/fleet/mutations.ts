@@ -4,7 +4,7 @@ import type { Mutation } from '../mutations.js';
 const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'founding plan taken without a promise',
-    file: 'node/server/start/founding.js',
+    file: 'node/server/start/bootstrap-expect.js',
     find: 'notes.notes().promisedPlan === plan.clusterId && ',
     replace: '',
     why: 'An emptied member and a late founder elect a leader that lacks all writes.',
@@ -74,7 +74,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'retention counts backups of other clusters',
-    file: 'node/server/leader/backup-retention.js',
+    file: 'node/server/backups/retention.js',
     find: 'manifest.meta.clusterId === clusterId',
     replace: 'true',
     why: 'An empty cluster rotates away the backups of the lost one.',

@@ -3,8 +3,8 @@
  * by members that hear none: each member does so once, when that lasts longer than an election, and once more when it is
  * over.
  */
-import type { Clock } from '../../cluster/clock.js';
-import type { HeardLeader } from '../../cluster/member.js';
+import type { Clock } from '../../member/clock.js';
+import type { HeardLeader } from '../../member/member.js';
 import type { Leadership } from '../../raft/index.js';
 import type { EventPublisher } from '../publish/events.js';
 

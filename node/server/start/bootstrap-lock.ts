@@ -11,7 +11,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { isOwnInbox, type Subjects, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import { encodeAnswer } from '../limits/answers.js';
 
 export interface SeatOptions {
@@ -90,7 +90,7 @@ export class Seat {
   async #askForLeader(): Promise<NodeStatus | 'nobody' | 'silent'> {
     const { connection, subjects, nodeId } = this.#options;
     const client = createApiClient({ connection, cluster: subjects.cluster, from: nodeId });
-    const once = { node: 'leader', timeoutMs: askTimeoutMs, signal: AbortSignal.abort() };
+    const once = { node: 'leader', timeoutMs: askTimeoutMs, retry: false };
     try {
       return await client.request('status.get', {}, once);
     } catch (error) {

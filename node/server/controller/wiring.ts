@@ -4,22 +4,22 @@
  */
 import { join } from 'node:path';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
-import { SnapshotServer } from '../../cluster/snapshot-transfer.js';
+import { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type CataloguedSnapshot, transferFolderName } from '../../storage/index.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
+import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import { History } from '../history/index.js';
-import { ScheduledBackups } from '../leader/backups.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
 import { RestoreFiles } from '../operations/restore-files.js';
 import { LocalReplica } from '../replica/local-replica.js';
-import { unusedPlan } from '../start/beginnings.js';
+import { type ClusterPlan, Founding } from '../start/bootstrap-expect.js';
+import { Seat } from '../start/bootstrap-lock.js';
 import { Candidate } from '../start/candidate.js';
 import { EarlierCluster } from '../start/earlier-cluster.js';
-import { type ClusterPlan, Founding } from '../start/founding.js';
+import { unusedPlan } from '../start/initialize.js';
 import { Recovery } from '../start/recovery.js';
-import { Seat } from '../start/seat.js';
 import { Watches } from '../watch/index.js';
 import { Report } from './report.js';
 import { Services } from './services.js';

@@ -2,7 +2,7 @@
  * Scheduled backups: snapshots at a fixed interval, in a folder that may be mounted or synchronised from elsewhere. A
  * snapshot is written in the data directory and then copied by another process (`BackupFolder`), so that a folder that hangs
  * costs only the backups. The copy gets its final name only when it is complete, and counts only after it was read back and
- * verified. Then older ones are deleted, but only those written by this schedule (`backup-retention.ts`). The status shows the
+ * verified. Then older ones are deleted, but only those written by this schedule (`retention.ts`). The status shows the
  * result of the last backup; a failed or overdue backup raises an alarm.
  */
 import { rm } from 'node:fs/promises';
@@ -10,13 +10,13 @@ import { basename } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { ModelMeta } from '../../model/index.js';
 import type { BackupFolder, SnapshotFile, SnapshotManifest, SnapshotOrigin } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
-import { expired, newestFirst } from './backup-retention.js';
+import { expired, newestFirst } from './retention.js';
 
 export interface BackupOptions {
   readonly schedule: BackupSchedule;

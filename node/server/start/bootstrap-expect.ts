@@ -11,7 +11,7 @@
  * of an earlier cluster: see `earlier-cluster.ts`.
  *
  * `--bootstrap` begins with one voter, so no quorum keeps two such controllers apart, but the seat of the leader does: see
- * `seat.ts`. Founders take it too, so that nobody begins alone beside them.
+ * `bootstrap-lock.ts`. Founders take it too, so that nobody begins alone beside them.
  */
 import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
@@ -20,14 +20,14 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { knowsEarlierCluster } from '../../../messaging/health/members.js';
 import { timelineSchema } from '../../../messaging/position.js';
 import { type Member as MemberRecord, memberSchema, type NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
-import { createTimeline } from '../../cluster/start/timeline.js';
-import type { PeerVerb, Transport } from '../../cluster/transport/index.js';
+import type { Clock } from '../../member/clock.js';
+import { createTimeline } from '../../member/start/timeline.js';
+import type { PeerVerb, Transport } from '../../member/transport/index.js';
 import type { NoteStore } from '../../storage/index.js';
 import type { Log } from '../log/index.js';
 import type { HeardStatus } from '../watch/status-board.js';
+import type { Seat } from './bootstrap-lock.js';
 import type { EarlierCluster } from './earlier-cluster.js';
-import type { Seat } from './seat.js';
 
 /** The plan that each founder writes, the same on all. */
 export const clusterPlanSchema = z.object({

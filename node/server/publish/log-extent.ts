@@ -3,7 +3,7 @@
  * loss of the quorum, the operator chooses a survivor by these figures.
  */
 import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../cluster/clock.js';
+import type { Clock } from '../../member/clock.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 

@@ -10,8 +10,8 @@ import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../cluster/clock.js';
-import { createTimeline } from '../../cluster/start/timeline.js';
+import type { Clock } from '../../member/clock.js';
+import { createTimeline } from '../../member/start/timeline.js';
 import type { ModelMeta } from '../../model/store.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { DirectoryStorage, Storage } from '../../storage/index.js';
@@ -19,7 +19,7 @@ import type { ControllerConfig } from '../config.js';
 import type { Log } from '../log/index.js';
 import { idTakenOver } from '../watch/lost-past.js';
 import { isServed } from '../watch/rival-clusters.js';
-import type { ClusterPlan } from './founding.js';
+import type { ClusterPlan } from './bootstrap-expect.js';
 import { inspectForRestore, stateFromFile } from './restore-beginning.js';
 
 export interface BeginningSources {
@@ -139,7 +139,7 @@ export async function listenIfAlone(sources: BeginningSources): Promise<void> {
  */
 export async function refuseToBeTwin({ config, client, storage }: BeginningSources): Promise<void> {
   const { nodeId, cluster } = config;
-  const once = { node: nodeId, timeoutMs: listenMs, signal: AbortSignal.abort() };
+  const once = { node: nodeId, timeoutMs: listenMs, retry: false };
   const isBlank = storage.raft.identity() === null;
   const twin = await client.request('status.get', {}, once).catch((error: unknown) => {
     if (isBlank && toQuorateError(error).code === 'nats-refused')
