@@ -285,7 +285,7 @@ test.serial('the limits of an account, a user and a server are found after login
     const { findings } = await check(t, '--nats', nats.url, ...(creds === null ? [] : ['--creds-file', file]), ...args);
     await nats.stop();
     return findings
-      .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers')
+      .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers' && check !== 'nats-round-trip')
       .map(({ outcome, sentence }) => `${outcome}:${sentence.replace(nats.url, '')}`);
   };
   const ofAccount = (given: Parameters<typeof createAccount>[0], ...args: readonly string[]) => {
