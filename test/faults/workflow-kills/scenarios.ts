@@ -246,7 +246,7 @@ const rollback: Scenario['prepare'] = async (world) => {
 const adopt: Scenario['prepare'] = async (world) => {
   await world.voters(3);
   const { cluster } = world;
-  const router = await startForeignRouter(cluster, world.newId());
+  const router = await startForeignRouter(cluster, 'foreign');
   await cluster.waitUntil(hasAlarm('routers-not-following'), 'the alarm', patienceMs);
   return {
     args: ['routers', 'adopt', ...confirmed(cluster.name)],
