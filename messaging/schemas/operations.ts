@@ -52,7 +52,7 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   z.object({
     workflow: z.literal('adopt'),
     clusterIds: z.array(z.string().max(64)).max(128).default([]),
-    epoch: z.int().min(0).default(0),
+    epoch: z.int().min(0).nullable().default(null),
   }),
 ]);
 export type WorkflowParameters = z.infer<typeof workflowParametersSchema>;

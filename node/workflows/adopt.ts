@@ -26,7 +26,7 @@ const adoptRouters: Step = {
   run: async (work) => {
     const { actions, parameters } = work;
     if (parameters.workflow !== 'adopt') throw new Error(`${parameters.workflow} adopts no routers`);
-    const { clusterIds, epoch } = parameters;
+    const [clusterIds, epoch] = [parameters.clusterIds, parameters.epoch ?? 0];
     await waitUntil(work, {
       forMs: commitMaxMs,
       until: async () => {
@@ -47,7 +47,7 @@ const adoptRouters: Step = {
 export const adopt: Workflow<ParametersOf<'adopt'>> = {
   name: 'adopt',
   summary: 'Makes routers that hold the model of another cluster or timeline give it up, and follow this cluster.',
-  example: { workflow: 'adopt', clusterIds: [], epoch: 0 },
+  example: { workflow: 'adopt', clusterIds: [], epoch: null },
   title: () => 'adopt the routers that do not follow',
   outcome: () => 'The routers follow this cluster',
   controller: () => null,

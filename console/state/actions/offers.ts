@@ -119,7 +119,7 @@ function routerOffers(rows: readonly MemberRow[]): readonly Offer[] {
   const isNeeded = rows.some(({ record }) =>
     record?.status.alarms.some(({ code }) => code === 'routers-not-following'),
   );
-  const parameters = { workflow: 'adopt', clusterIds: [], epoch: 0 } satisfies WorkflowParameters;
+  const parameters = { workflow: 'adopt', clusterIds: [], epoch: null } satisfies WorkflowParameters;
   return isNeeded ? [offer(null, 'adopt', 'Make all routers follow this cluster', 'other model', parameters)] : [];
 }
 

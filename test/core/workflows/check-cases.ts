@@ -584,7 +584,7 @@ const modeCases: typeof cases = {
   ],
 };
 
-const adopt: WorkflowParameters = { workflow: 'adopt', clusterIds: [], epoch: 0 };
+const adopt: WorkflowParameters = { workflow: 'adopt', clusterIds: [], epoch: null };
 /** Routers of `otherClusterId` that hold so many entities each. */
 const holding = (otherClusterId: string | null, ...counts: readonly (number | null)[]): Change => ({
   adoption: {

@@ -204,8 +204,10 @@ test('every workflow of the contract has a name that people read, whatever its p
 });
 
 test('every workflow of the contract is offered where it makes sense', (t) => {
+  const alarms = [{ code: 'routers-not-following', severity: 'warning', message: '', remedy: '', since: 0 }] as const;
   const offered = new Set(
     [
+      ...offersOf(stateAfter(freshState(), { type: 'status', status: statusOf('n1', { alarms: [...alarms] }) })),
       ...offersOf(degradedState()),
       ...offersOf(
         stateAfter(freshState(), { type: 'status', status: statusOf('n1', { state: 'standalone', raft: null }) }),

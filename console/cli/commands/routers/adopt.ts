@@ -16,5 +16,5 @@ export const routersAdoptCommand = defineCommand({
     { comment: 'Adopt them, after a typed confirmation', line: 'quorate routers adopt' },
     { comment: 'In a script', line: 'quorate routers adopt --yes --i-understand prod' },
   ],
-  run: (context, given) => runOperation(context, given, { workflow: 'adopt', clusterIds: [], epoch: 0 }),
+  run: (context, given) => runOperation(context, given, { workflow: 'adopt', clusterIds: [], epoch: null }),
 });
