@@ -49,7 +49,7 @@ export const adopt: Workflow<ParametersOf<'adopt'>> = {
   summary: 'Makes routers that hold the model of another cluster or timeline give it up, and follow this cluster.',
   example: { workflow: 'adopt', clusterIds: [], epoch: null },
   title: () => 'adopt the routers that do not follow',
-  outcome: () => 'The routers follow this cluster',
+  outcome: () => 'The routers are adopted',
   controller: () => null,
   chooseTarget: ({ cluster: name }) => name,
   needs: 'adoption',

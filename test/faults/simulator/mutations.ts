@@ -32,7 +32,6 @@ export interface Mutation {
 const raft = (file: string) => `node/raft/${file}.js`;
 
 export const mutations: readonly Mutation[] = [
-  ...fleetMutations,
   // -------------------------------------------------------------------------------------------------------------- durability
   {
     name: 'vote not persisted',
@@ -778,4 +777,5 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (pending.length < 3) store.putMeta(batch.meta());',
     why: 'After a crash entries are applied again, or skipped.',
   },
+  ...fleetMutations,
 ];
