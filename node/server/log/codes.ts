@@ -285,6 +285,11 @@ export const logCodes = {
     remedy: 'Check that its folder exists, is writable and has free space.',
     repeats: true,
   },
+  'model-not-saved': {
+    level: 'warn',
+    meaning: 'The models of the members differ, and this member could not save its own in its data directory.',
+    remedy: 'Free space, and save it yourself: `quorate snapshot create --node ID`.',
+  },
   alarm: {
     level: 'warn',
     meaning:

@@ -12,6 +12,7 @@ import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';
 import { idTakenOver, LostPast } from './lost-past.js';
+import { ModelKeeper } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
@@ -57,7 +58,8 @@ export class Watches {
     this.holdings = new Holdings({ ...context, board: this.board });
     const timelines = createTimelineWatch(context);
     const versions = new VersionWatch({ ...context, clusterId: () => state.clusterId() });
-    for (const watch of [timelines, versions, this.rivals]) this.board.onStatus((status) => watch.heard(status));
+    for (const watch of [timelines, versions, this.rivals, new ModelKeeper(context)])
+      this.board.onStatus((status) => watch.heard(status));
     signals.on('otherLog', (from, timeline, relation) => timelines.otherLog(from, timeline, relation));
     signals.on('otherVersion', (from, theirs) => versions.refused(from, theirs));
   }

@@ -1,4 +1,5 @@
 /** `quorate verify` and the leader's own comparison on real controllers, with equal, changed and absent members. */
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
@@ -73,6 +74,10 @@ test.serial('a member that is away is named; the command raises and ends the ala
   t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
   t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
   await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
+  const backups = join(cluster.node(victim).dataDirectory, 'backups');
+  await eventually(() => readdirSync(backups).some((name) => /^models-differ-.*\.snapshot$/.test(name)), {
+    what: 'the member to save its model',
+  });
   await change(victim, '"entity-x"', '"entity-7"');
   t.is((await compare()).code, 0);
   await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
