@@ -20,10 +20,11 @@ onSlowDisks('with syncs of 1.2 s the cluster takes writes, names the disks, and 
   await write(cluster, 'slow');
   const slow = await untilHealth(
     cluster,
-    'three slow disks that take writes',
-    (health) => nodesWith(health, 'disk-slow') === 'n1 n2 n3' && health.takesWrites === true,
+    // One write needs only a majority, so the third member may acknowledge later.
+    'three slow disks that all take writes',
+    (health) => nodesWith(health, 'disk-slow') === 'n1 n2 n3' && health.failuresSurvived === 1,
   );
-  t.like(slow, { level: 'warn', failuresSurvived: 1 });
+  t.like(slow, { level: 'warn', takesWrites: true });
   await cluster.kill(await cluster.leader());
   await write(cluster, 'after');
   setAll(0);
