@@ -29,6 +29,7 @@ export class HeldWrites {
   /** Adds the writes of the next Ready, which follow or replace the ones held here. */
   add(ready: Ready): void {
     this.#last = ready;
+    if (ready.snapshot !== undefined) this.#dropEntries();
     const [first] = ready.entries;
     if (first !== undefined) {
       this.#entries = [...this.#entries.filter(({ index }) => index < first.index), ...ready.entries];
@@ -39,6 +40,13 @@ export class HeldWrites {
     this.#debt = ready.debt === undefined ? this.#debt : ready.debt;
     this.#pasts = ready.pasts ?? this.#pasts;
     this.#messages = [...this.#messages, ...ready.messagesAfterPersist].slice(-messagesMax);
+  }
+
+  /** A snapshot replaces the whole log, so the entries that were held before it are never stored. */
+  #dropEntries(): void {
+    const from = this.#entries[0]?.index;
+    this.#entries = [];
+    if (from !== undefined) this.#messages = this.#messages.filter((message) => !acknowledges(message, from));
   }
 
   /** Returns one Ready, to be stored and acknowledged like any other. Its committed entries were applied when they were held. */

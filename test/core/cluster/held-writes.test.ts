@@ -1,7 +1,7 @@
 /** Writes that wait for disk space merge into one: the last version of each entry, and no promise about a replaced entry. */
 import test from 'ava';
 import { HeldWrites } from '../../../node/member/disk/held-writes.js';
-import type { Entry, Message, Ready } from '../../../node/raft/index.js';
+import { type Entry, initialConfiguration, type Message, type Ready } from '../../../node/raft/index.js';
 
 const entry = (index: number, term: number): Entry => ({ type: 'empty', index, term });
 const acknowledgement = (to: string, term: number, index: number): Message => ({
@@ -47,4 +47,13 @@ test('entries that stay are acknowledged together with later ones', (t) => {
   const { entries, messagesAfterPersist } = held.ready();
   t.deepEqual(entries, [entry(2, 2), entry(3, 2)]);
   t.deepEqual(messagesAfterPersist, [acknowledgement('n2', 2, 2), acknowledgement('n2', 2, 3)]);
+});
+
+test('a snapshot replaces the entries that were held before it, and their acknowledgements', (t) => {
+  const held = new HeldWrites(readyOf([entry(2, 2)], [acknowledgement('n2', 2, 2)]));
+  const snapshot = { index: 9, term: 3, configuration: initialConfiguration(['n1', 'n2', 'n3']) };
+  held.add({ ...readyOf([entry(10, 3)], [acknowledgement('n3', 3, 10)]), snapshot });
+  const { entries, messagesAfterPersist } = held.ready();
+  t.deepEqual(entries, [entry(10, 3)]);
+  t.deepEqual(messagesAfterPersist, [acknowledgement('n3', 3, 10)]);
 });
