@@ -28,6 +28,10 @@ export function raisedGates(store: Records): readonly RaisedGate[] {
   return store.records('gate').map(({ key, value }) => ({ gate: key, ...value }));
 }
 
+export function isGateRaised(store: Pick<ModelStore, 'record'>, gate: FeatureGate): boolean {
+  return store.record('gate', gate) !== undefined;
+}
+
 /** Tells whether a gate is raised without reading the store each time. Only a restore lowers a gate, and it begins a new timeline. */
 export class GateCache {
   readonly #store: Pick<ModelStore, 'meta' | 'record'>;
@@ -41,7 +45,7 @@ export class GateCache {
   isRaised(gate: FeatureGate): boolean {
     const timeline = this.#store.meta()?.position.timeline.id;
     if (timeline !== undefined && this.#raisedIn.get(gate) === timeline) return true;
-    if (this.#store.record('gate', gate) === undefined) return false;
+    if (!isGateRaised(this.#store, gate)) return false;
     this.#raisedIn.set(gate, timeline);
     return true;
   }

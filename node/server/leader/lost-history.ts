@@ -12,7 +12,7 @@ import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { createTimeline } from '../../member/start/timeline.js';
-import { encodeCommand, type ModelStore } from '../../model/index.js';
+import { encodeCommand, isGateRaised, type ModelStore } from '../../model/index.js';
 import type { Log } from '../log/index.js';
 import type { Alarms } from '../publish/alarms.js';
 import type { EventPublisher } from '../publish/events.js';
@@ -132,7 +132,7 @@ export class LostHistory {
     const { voters } = meta.configuration;
     const isCopied = voters.filter(isCopy).length * 2 > voters.length;
     const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing });
-    const mayBegin = this.#recentLoss() === undefined && model.record('gate', 'lasting-journal') !== undefined;
+    const mayBegin = this.#recentLoss() === undefined && isGateRaised(model, 'lasting-journal');
     if (witnesses.length > 0 && mayBegin) return this.#begin(witnesses);
     this.#diverged.report(objections);
     if (now - this.#startedAtMs < firstReloadMs) return;

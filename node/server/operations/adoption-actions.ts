@@ -1,8 +1,9 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
-import type { FeatureGate } from '../../../messaging/feature-gates.js';
+
 import { propose, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
+import { isGateRaised } from '../../model/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';
@@ -35,7 +36,7 @@ export async function adoptRouters(sources: Sources, given: Parameters<Actions['
   if (storage.model.meta()?.position.timeline.id === timeline.id) return;
   const { outcome } = await propose(
     replica,
-    isRaised(sources, 'lasting-journal')
+    isGateRaised(storage.model, 'lasting-journal')
       ? { type: 'timeline.continue', timeline, lostHistory: null }
       : { type: 'timeline.begin', timeline },
   );
@@ -45,10 +46,6 @@ export async function adoptRouters(sources: Sources, given: Parameters<Actions['
 /** Lets the routers of these clusters follow this one, as soon as its epoch is higher than theirs. */
 export async function succeed(sources: Sources, clusterIds: readonly string[]): Promise<void> {
   const others = clusterIds.filter((id) => id !== sources.storage.model.meta()?.clusterId);
-  if (others.length > 0 && isRaised(sources, 'router-adoption'))
+  if (others.length > 0 && isGateRaised(sources.storage.model, 'router-adoption'))
     await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });
-}
-
-function isRaised({ storage }: Sources, gate: FeatureGate): boolean {
-  return storage.model.record('gate', gate) !== undefined;
 }
