@@ -247,7 +247,7 @@ export class Applier {
       staged: this.#staged,
       entries: ready.entries,
       hardState: ready.hardState,
-      debt: ready.debt,
+      requiredLogEnd: ready.requiredLogEnd,
       pasts: ready.pasts,
       identity: identity(),
     });

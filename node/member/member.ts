@@ -183,8 +183,8 @@ export class Member implements Replica {
       generation: options.identity().generation,
       log: storage.raft,
       hardState: storage.raft.hardState(),
-      debt: storage.raft.debt() ?? undefined,
-      life: { number: storage.raft.incarnation(), continues: storage.raft.incarnationBefore() },
+      requiredLogEnd: storage.raft.requiredLogEnd() ?? undefined,
+      incarnation: { number: storage.raft.incarnation(), continues: storage.raft.incarnationBefore() },
       pasts: storage.raft.pasts(),
       applied: this.appliedIndex,
       configuration: meta?.configuration ?? emptyConfiguration,
@@ -449,7 +449,7 @@ export class Member implements Replica {
       ready.hardState !== undefined ||
       ready.entries.length > 0 ||
       ready.snapshot !== undefined ||
-      ready.debt !== undefined ||
+      ready.requiredLogEnd !== undefined ||
       ready.pasts !== undefined;
     if (wantsDisk || ready.messagesAfterPersist.length > 0) storeLater();
     this.#applier.apply(ready);
@@ -503,19 +503,19 @@ export class Member implements Replica {
   }
 
   #persist(ready: Ready): void {
-    const { entries, hardState, debt, pasts } = ready;
-    if (entries.length === 0 && hardState === undefined && debt === undefined && pasts === undefined) return;
+    const { entries, hardState, requiredLogEnd, pasts } = ready;
+    if (entries.length === 0 && hardState === undefined && requiredLogEnd === undefined && pasts === undefined) return;
     const { storage, clock } = this.#options;
     const began = clock.monotonicMs();
-    storage.raft.persist({ entries, hardState, debt, pasts });
+    storage.raft.persist({ entries, hardState, requiredLogEnd, pasts });
     if (!ready.mustSync) return;
     const durationMs = clock.monotonicMs() - began;
     this.#syncWatch.note(durationMs);
     this.#countSync(durationMs);
   }
 
-  #persistInBackground({ entries, hardState, debt, pasts }: Ready): Promise<void> | undefined {
-    const sync = this.#options.storage.raft.background?.persist({ entries, hardState, debt, pasts });
+  #persistInBackground({ entries, hardState, requiredLogEnd, pasts }: Ready): Promise<void> | undefined {
+    const sync = this.#options.storage.raft.background?.persist({ entries, hardState, requiredLogEnd, pasts });
     return sync && this.#syncWatch.measure(sync).then((durationMs) => this.#countSync(durationMs));
   }
 
@@ -549,13 +549,13 @@ export class Member implements Replica {
   }
 
   /**
-   * Stops this member, because a later life has used the same id. `mayBeEnded` in the error: that life may belong to an
+   * Stops this member, because a later incarnation has used the same id. `mayBeEnded` in the error: that incarnation may belong to an
    * earlier process whose clock was ahead, and not to another running one.
    */
-  #giveWay(life: number): void {
+  #giveWay(incarnation: number): void {
     const { storage, nodeId, clock } = this.#options;
-    storage.raft.beginAfter(life);
-    const details = { mayBeEnded: life > clock.now() || !this.core.hasPromised };
+    storage.raft.beginAfter(incarnation);
+    const details = { mayBeEnded: incarnation > clock.now() || !this.core.hasPromised };
     this.#fail(new QuorateError('id-in-use', `${nodeId} has spoken elsewhere since this process started`, { details }));
   }
 

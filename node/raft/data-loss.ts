@@ -1,10 +1,10 @@
 /**
  * Detects and repairs a member that lost part of its past: its disk is an older copy or was emptied, or two processes run
- * from it. Each member records the newest life and the last promise of every other member, and sends that record with
- * heartbeats and votes. A member that hears of a promise beyond its own disk is *doubtful*: its debt is unknown
- * (`unknownDebt`), so it neither votes nor acknowledges.
+ * from it. Each member records the newest incarnation and the last promise of every other member, and sends that record with
+ * heartbeats and votes. A member that hears of a promise beyond its own disk is *recovering*: its required log end is unknown
+ * (`unknownLogEnd`), so it neither votes nor acknowledges.
  *
- * The debt becomes known in one of two ways, and is then settled like any other (docs/raft.md has the argument):
+ * The required log end becomes known in one of two ways, and the member then catches up to it (docs/raft.md has the argument):
  * - A leader commits a new entry without that member. A log with this entry holds everything that was ever acknowledged, and
  *   forgotten votes can no longer elect a leader.
  * - Without a leader, all other members report the ends of their logs. The most up-to-date one covers the lost entries.
@@ -12,44 +12,45 @@
 import { isRemoved, isVoter, membersOf } from './configuration.js';
 import { knownGeneration, noteGeneration } from './generations.js';
 import type { Progress } from './progress.js';
-import { isLater, promiseOf, unknownDebt } from './promises.js';
+import { isLater, promiseOf, unknownLogEnd } from './promises.js';
 import type { MemberState } from './state.js';
-import type { Heartbeat, KnownPast, LogDebt, Message, NodeId, PreVote } from './types.js';
+import type { Heartbeat, KnownPast, Message, NodeId, PreVote, RequiredLogEnd } from './types.js';
 
-export { isLater, unknownDebt } from './promises.js';
+export { isLater, unknownLogEnd } from './promises.js';
 
-export function lastPromising({ life, before, isSilent }: KnownPast): number {
-  return isSilent ? before : life;
+export function lastPromising({ life: incarnation, before, isSilent }: KnownPast): number {
+  return isSilent ? before : incarnation;
 }
 
 /**
- * Records the sender's life and promise. Returns false for a message of an earlier life, whose acknowledgements may be lost
+ * Records the sender's incarnation and promise. Returns false for a message of an earlier incarnation, whose acknowledgements may be lost
  * and must not count.
  */
 export function noteSpeaker(s: MemberState, message: Message): boolean {
-  const { from: id, life } = message;
-  if (life === undefined) return true;
-  if (life < (s.pasts.get(id)?.life ?? 0)) return false;
-  remember(s, { id, life, before: 0, ...(promiseOf(message) ?? { term: 0, index: 0, isSilent: true }) });
+  const { from: id, incarnation } = message;
+  if (incarnation === undefined) return true;
+  if (incarnation < (s.pasts.get(id)?.life ?? 0)) return false;
+  remember(s, { id, life: incarnation, before: 0, ...(promiseOf(message) ?? { term: 0, index: 0, isSilent: true }) });
   return true;
 }
 
 /**
- * Merges a record into the known one. A life without promises does not replace the last life with promises, because a member
+ * Merges a record into the known one. An incarnation without promises does not replace the last incarnation with promises, because a member
  * that went back may start several times before it finds out.
  */
 function remember(s: MemberState, past: KnownPast): void {
   const known = s.pasts.get(past.id) ?? nothingOf(past.id);
-  const life = Math.max(past.life, known.life);
+  const incarnation = Math.max(past.life, known.life);
   const promising = [lastPromising(past), past.before, lastPromising(known), known.before];
-  const before = Math.max(0, ...promising.filter((each) => each < life));
-  const isSilent = promising.includes(life) ? undefined : true;
-  const isNews = life !== known.life || before !== known.before || isSilent !== known.isSilent || isLater(past, known);
+  const before = Math.max(0, ...promising.filter((each) => each < incarnation));
+  const isSilent = promising.includes(incarnation) ? undefined : true;
+  const isNews =
+    incarnation !== known.life || before !== known.before || isSilent !== known.isSilent || isLater(past, known);
   if (!isNews && s.pasts.has(past.id)) return;
   const { term, index } = isLater(past, known) ? past : known;
   // The known record supplies the id and its generation.
   const { isSilent: _, ...whose } = known;
-  s.pasts.set(past.id, { ...whose, life, before, term, index, ...(isSilent && { isSilent }) });
+  s.pasts.set(past.id, { ...whose, life: incarnation, before, term, index, ...(isSilent && { isSilent }) });
   s.pastsChanged = true;
 }
 
@@ -59,7 +60,7 @@ function remember(s: MemberState, past: KnownPast): void {
  * a member that has not answered, and votes only after all voters have answered or an election timeout has passed.
  */
 export function askPasts(s: MemberState): void {
-  if (s.life === undefined || s.removed) return;
+  if (s.incarnation === undefined || s.removed) return;
   const { lastIndex, lastTerm, commit } = s.log;
   const hint = { lastIndex, lastTerm, commit, commitTerm: s.log.term(commit) ?? 0, ...pastsOf(s) };
   // A blank member cannot yet tell its cluster's members from those of the cluster before a recovery.
@@ -68,11 +69,11 @@ export function askPasts(s: MemberState): void {
 }
 
 export function mayPromiseTo(s: MemberState, id: NodeId): boolean {
-  return s.life === undefined || s.heardPasts.has(id);
+  return s.incarnation === undefined || s.heardPasts.has(id);
 }
 
 export function knowsItsPast(s: MemberState): boolean {
-  if (s.life === undefined || s.now >= s.limits.electionTimeoutTicks) return true;
+  if (s.incarnation === undefined || s.now >= s.limits.electionTimeoutTicks) return true;
   // The voters are unknown until a configuration is applied.
   return s.configuration.voters.length > 0 && s.otherVoters.every((id) => mayPromiseTo(s, id));
 }
@@ -80,43 +81,44 @@ export function knowsItsPast(s: MemberState): boolean {
 /** Takes the sender's records of promises, and compares the record of this member with its disk. */
 export function hearPasts(s: MemberState, message: Message): void {
   const { type, from } = message;
-  if (s.life === undefined) return;
+  if (s.incarnation === undefined) return;
   if (type !== 'heartbeat' && type !== 'preVote' && type !== 'preVoteReply' && type !== 'vote') return;
   s.heardPasts.add(from);
   for (const past of message.pasts ?? []) {
     const { id, generation = 0 } = past;
     noteGeneration(s, id, generation);
-    // The lives and promises of another generation say nothing about this one.
+    // The incarnations and promises of another generation say nothing about this one.
     if (generation !== (id === s.id ? s.generation : knownGeneration(s, id))) continue;
     if (past.id === s.id) compareWithOwn(s, past);
     else remember(s, past);
   }
   if (type === 'preVote') noteEnd(s, message);
   // A commit index beyond this log also proves a loss, and leaders of every version send one.
-  if (type === 'heartbeat' && message.commit > Math.max(s.log.lastIndex, s.debt?.index ?? 0)) doubt(s);
+  if (type === 'heartbeat' && message.commit > Math.max(s.log.lastIndex, s.requiredLogEnd?.index ?? 0))
+    startRecovering(s);
 }
 
 function compareWithOwn(s: MemberState, past: KnownPast): void {
-  const { life = 0, continues, standing } = s;
-  if (past.life > life) s.outbox.supersededBy = Math.max(past.life, s.outbox.supersededBy ?? 0);
-  const lived = past.life === life ? past.before : lastPromising(past);
+  const { incarnation = 0, continues, standing } = s;
+  if (past.life > incarnation) s.outbox.supersededBy = Math.max(past.life, s.outbox.supersededBy ?? 0);
+  const lived = past.life === incarnation ? past.before : lastPromising(past);
   if (s.hasAnswered || (lived <= continues && !isLater(past, standing))) return;
-  // Adopt the record, so that it does not raise the same doubt again after the debt is settled.
+  // Adopt the record, so that it does not start a second recovery after the required log end is reached.
   s.continues = Math.max(continues, lived);
   s.stand({ term: past.term, index: past.index });
-  doubt(s);
+  startRecovering(s);
 }
 
 /**
  * Collects the ends of the others' logs, in two rounds. After the first, none of them still leads a term in which a
  * forgotten acknowledgement could count. Some may have stored an entry since they answered, so all are asked again in a new
- * term, and the most up-to-date end becomes the debt. An answer's record of this member proves which round it belongs to.
+ * term, and the most up-to-date end becomes the required log end. An answer's record of this member proves which round it belongs to.
  */
 function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }: PreVote): void {
-  const known = pasts.find(({ id, life }) => id === s.id && life === s.life);
+  const known = pasts.find(({ id, life }) => id === s.id && life === s.incarnation);
   if (known === undefined || known.term < s.askedAgainIn) return;
-  // An emptied member does not know the others, so only a leader can name its debt.
-  if (!s.isDoubtful || s.leader !== undefined || !isVoter(s.configuration, s.id)) return;
+  // An emptied member does not know the others, so only a leader can name its required log end.
+  if (!s.isRecovering || s.leader !== undefined || !isVoter(s.configuration, s.id)) return;
   s.ends.set(from, { term: term - 1, last: { term: lastTerm, index: lastIndex } });
   if (missingEnds(s).length > 0) return;
   let last = { term: s.log.lastTerm, index: s.log.lastIndex };
@@ -134,12 +136,12 @@ function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }
     return;
   }
   s.becomeFollower(termMax, undefined);
-  nameDebt(s, last);
+  requireLogEnd(s, last);
 }
 
-/** Members without whose answer this doubtful member cannot vote again; none while a leader can name its debt. */
+/** Members without whose answer this recovering member cannot vote again; none while a leader can name its required log end. */
 export function awaitedEnds(s: MemberState): readonly NodeId[] {
-  return s.isDoubtful && s.leader === undefined ? missingEnds(s) : [];
+  return s.isRecovering && s.leader === undefined ? missingEnds(s) : [];
 }
 
 /** Members that have not reported the end of their log yet. */
@@ -158,28 +160,34 @@ function othersHeardOf(s: MemberState): readonly NodeId[] {
   return [...members].filter((id) => id !== own && !isRemoved(configuration, id, knownGeneration(s, id)));
 }
 
-function nameDebt(s: MemberState, debt: LogDebt): void {
-  s.debt = debt;
+function requireLogEnd(s: MemberState, requiredLogEnd: RequiredLogEnd): void {
+  s.requiredLogEnd = requiredLogEnd;
   s.ends.clear();
   s.askedAgainIn = 0;
   s.hasAnswered = true;
-  s.settleDebt();
+  s.checkRequiredLogEnd();
 }
 
-function doubt(s: MemberState): void {
-  if (s.isDoubtful) return;
-  s.debt = unknownDebt;
-  if (s.promisedIn > 0 && isVoter(s.configuration, s.id)) s.lateDoubts++;
+function startRecovering(s: MemberState): void {
+  if (s.isRecovering) return;
+  s.requiredLogEnd = unknownLogEnd;
+  if (s.promisedIn > 0 && isVoter(s.configuration, s.id)) s.lateRecoveries++;
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
 }
 
 /** The records to send. A leader adds its own durable position, because it counts that as an acknowledgement. */
 export function pastsOf(s: MemberState): { readonly pasts?: readonly KnownPast[] } {
-  const { life, lead, standing, askedAgainIn } = s;
-  if (life === undefined) return {};
+  const { incarnation, lead, standing, askedAgainIn } = s;
+  if (incarnation === undefined) return {};
   // Empty records are sent too, so that a member with an older configuration learns of all members.
   const pasts = othersHeardOf(s).map((id) => s.pasts.get(id) ?? nothingOf(id));
-  const own = { id: s.id, ...(s.generation > 0 && { generation: s.generation }), life, before: 0, ...standing };
+  const own = {
+    id: s.id,
+    ...(s.generation > 0 && { generation: s.generation }),
+    life: incarnation,
+    before: 0,
+    ...standing,
+  };
   if (lead !== undefined) pasts.push(own);
   if (askedAgainIn > 0) pasts.push({ ...own, isSilent: true });
   return { pasts };
@@ -194,19 +202,20 @@ function nothingOf(id: NodeId): KnownPast {
  * the first promise in it: the stored term alone does not show whether the member promised anything.
  */
 export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] | undefined {
-  if (s.life === undefined || !(isDue || (s.pastsChanged && s.now >= s.pastsDueAt))) return undefined;
+  if (s.incarnation === undefined || !(isDue || (s.pastsChanged && s.now >= s.pastsDueAt))) return undefined;
   s.pastsChanged = false;
   s.pastsDueAt = s.now + s.limits.electionTimeoutTicks;
-  const own = { id: s.id, life: s.promisedIn > 0 ? s.life : s.continues, before: 0, ...s.standing };
+  const own = { id: s.id, life: s.promisedIn > 0 ? s.incarnation : s.continues, before: 0, ...s.standing };
   return [...(pastsOf(s).pasts ?? []).filter(({ id }) => id !== s.id), own];
 }
 
-/** The debt of a doubtful follower, once the entry that names it is committed. */
+/** The required log end of a recovering follower, once the entry that names it is committed. */
 export function owedBy({ log }: MemberState, { mending }: Progress): Pick<Heartbeat, 'owed'> {
   return mending !== undefined && log.commit >= mending.index ? { owed: mending } : {};
 }
 
-/** Takes the debt that the leader names: an entry committed without this member, during this life. */
+/** Takes the required log end that the leader names: an entry committed without this member, during this incarnation. */
 export function hearOwed(s: MemberState, { owed }: Heartbeat): void {
-  if (s.isDoubtful && owed !== undefined && owed.life === s.life) nameDebt(s, { index: owed.index, term: s.term });
+  if (s.isRecovering && owed !== undefined && owed.life === s.incarnation)
+    requireLogEnd(s, { index: owed.index, term: s.term });
 }

@@ -131,7 +131,7 @@ export function handlePreVote(s: MemberState, message: PreVote): void {
 
 /** Whether the candidate's log is as up to date as this member's, including any entries that this member has lost. */
 function holdsAllPromised(s: MemberState, { lastIndex, lastTerm }: PreVote | Vote): boolean {
-  const isLost = s.debt !== undefined && isLater(s.debt, { term: lastTerm, index: lastIndex });
+  const isLost = s.requiredLogEnd !== undefined && isLater(s.requiredLogEnd, { term: lastTerm, index: lastIndex });
   return !isLost && s.log.isUpToDate(lastIndex, lastTerm) && knowsItsPast(s);
 }
 

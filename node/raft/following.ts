@@ -30,13 +30,13 @@ export function handleAppend(s: MemberState, message: Append): void {
   const lastNew = log.maybeAppend(prevIndex, prevTerm, entries);
   if (lastNew !== undefined) {
     log.commitTo(Math.min(message.commit, lastNew));
-    if (!s.isDoubtful || message.entries.length > 0) accept(s, to, lastNew);
+    if (!s.isRecovering || message.entries.length > 0) accept(s, to, lastNew);
     return;
   }
   const hintIndex = log.lastNotAfter(Math.min(prevIndex, log.lastIndex), prevTerm);
   const hintTerm = log.term(hintIndex) ?? 0;
   // Index 0 reports lost entries. The leader would ignore a plain rejection of entries that were acknowledged before.
-  const index = s.debt === undefined ? prevIndex : 0;
+  const index = s.requiredLogEnd === undefined ? prevIndex : 0;
   s.send({ type: 'appendReply', to, rejected: true, index, hintIndex, hintTerm });
 }
 
@@ -75,18 +75,18 @@ function acceptPastCommit(s: MemberState, message: Append): void {
 export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
   const { from: to, readContext } = message;
   hearOwed(s, message);
-  if (s.debt === undefined) s.log.commitTo(message.commit);
-  else heartbeatInDebt(s, message);
+  if (s.requiredLogEnd === undefined) s.log.commitTo(message.commit);
+  else heartbeatWithLostEntries(s, message);
   const full = s.hasRoom ? undefined : true;
-  const isDoubtful = s.isDoubtful ? true : undefined;
+  const isRecovering = s.isRecovering ? true : undefined;
   // A member that has forgotten its votes cannot confirm that this leader still leads.
-  const confirmed = isDoubtful ? undefined : readContext;
+  const confirmed = isRecovering ? undefined : readContext;
   s.send({
     type: 'heartbeatReply',
     to,
     ...(confirmed && { readContext: confirmed }),
     ...(full && { full }),
-    ...(isDoubtful && { isDoubtful }),
+    ...(isRecovering && { isDoubtful: true }),
   });
 }
 
@@ -94,10 +94,10 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
  * Tells the leader that acknowledged entries were lost, so that it sends them again. The heartbeat's commit index is not
  * taken, because the entries here may come from an earlier leader.
  */
-function heartbeatInDebt(s: MemberState, { from: to, commit }: Heartbeat): void {
+function heartbeatWithLostEntries(s: MemberState, { from: to, commit }: Heartbeat): void {
   const { lastIndex: hintIndex, lastTerm: hintTerm } = s.log;
   if (commit > hintIndex) s.send({ type: 'appendReply', to, rejected: true, index: 0, hintIndex, hintTerm });
-  s.settleDebt();
+  s.checkRequiredLogEnd();
 }
 
 /** The leader has compacted the entries that we need. The caller fetches the snapshot, and then calls `installSnapshot`. */
@@ -135,13 +135,13 @@ export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
 }
 
 /**
- * Acknowledges entries up to `index`. A doubtful member must promise nothing, so it sends a rejection with a hint instead: a
+ * Acknowledges entries up to `index`. A recovering member must promise nothing, so it sends a rejection with a hint instead: a
  * leader of any version then sends the next entries, and counts none as acknowledged.
  */
 function accept(s: MemberState, to: NodeId, index: Index): void {
-  s.settleDebt();
+  s.checkRequiredLogEnd();
   if (!mayPromiseTo(s, to)) return;
-  if (s.isDoubtful) {
+  if (s.isRecovering) {
     const hintTerm = s.log.term(index) ?? 0;
     s.send({ type: 'appendReply', to, rejected: true, index: 0, hintIndex: index, hintTerm });
   } else s.send({ type: 'appendReply', to, rejected: false, index, hintIndex: 0, hintTerm: 0 });

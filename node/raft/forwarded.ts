@@ -25,10 +25,10 @@ export class Forwarded {
   #sequence = 0;
   #now = 0;
 
-  /** Names on the wire differ after each start, so that a late answer to an earlier life does not match. */
+  /** Names on the wire differ after each start, so that a late answer to an earlier incarnation does not match. */
   constructor(id: NodeId, random: () => number, limits: RaftLimits) {
-    const life = () => Math.floor(random() * 2 ** 32).toString(36);
-    this.#prefix = `${id}.${life()}${life()}`;
+    const incarnation = () => Math.floor(random() * 2 ** 32).toString(36);
+    this.#prefix = `${id}.${incarnation()}${incarnation()}`;
     this.#limits = limits;
   }
 

@@ -51,7 +51,7 @@ export {
   votersOf,
   withGeneration,
 } from './configuration.js';
-export { unknownDebt } from './data-loss.js';
+export { unknownLogEnd } from './data-loss.js';
 export { InvariantViolation } from './invariant.js';
 export { Raft } from './raft.js';
 export { defaultLimits } from './state.js';

@@ -1,11 +1,11 @@
 /** What a member has promised to hold on disk, and how two such promises compare. */
-import type { Index, KnownPast, LogDebt, Message, Term } from './types.js';
+import type { Index, KnownPast, Message, RequiredLogEnd, Term } from './types.js';
 
-/** The debt of a doubtful member. No log reaches it, so only `nameDebt` ends it. */
-export const unknownDebt: LogDebt = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
+/** The required log end of a recovering member. No log reaches it, so only `requireLogEnd` ends it. */
+export const unknownLogEnd: RequiredLogEnd = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
 
-export function isUnknown(debt: LogDebt | undefined): boolean {
-  return debt !== undefined && debt.term === unknownDebt.term;
+export function isUnknown(requiredLogEnd: RequiredLogEnd | undefined): boolean {
+  return requiredLogEnd !== undefined && requiredLogEnd.term === unknownLogEnd.term;
 }
 
 export type Promised = Pick<KnownPast, 'term' | 'index'>;

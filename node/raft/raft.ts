@@ -35,7 +35,6 @@ import type {
   HardState,
   Index,
   Leadership,
-  LogDebt,
   Message,
   NodeId,
   ProposeResult,
@@ -44,6 +43,7 @@ import type {
   RaftStatus,
   ReadIndexResult,
   Ready,
+  RequiredLogEnd,
   Role,
   SnapshotMeta,
   Term,
@@ -56,7 +56,7 @@ export class Raft implements RaftCore {
   #readyNumber = 0;
   #handedHard: HardState;
   #handedLeadership: Leadership;
-  #handedDebt: LogDebt | undefined;
+  #handedLogEnd: RequiredLogEnd | undefined;
   #handedPromise: Term = 0;
 
   constructor(options: RaftOptions) {
@@ -64,7 +64,7 @@ export class Raft implements RaftCore {
     this.#state = s;
     this.#handedHard = { term: s.term, vote: s.vote, commit: s.log.commit };
     this.#handedLeadership = { role: s.role, term: s.term, leader: s.leader };
-    this.#handedDebt = options.debt;
+    this.#handedLogEnd = options.requiredLogEnd;
     if (s.removed) s.outbox.removed = { by: s.id, index: s.log.applied };
     else askPasts(s);
   }
@@ -203,12 +203,12 @@ export class Raft implements RaftCore {
     this.#state.syncTicks = ticks;
   }
 
-  get debt(): LogDebt | undefined {
-    return this.#state.debt;
+  get requiredLogEnd(): RequiredLogEnd | undefined {
+    return this.#state.requiredLogEnd;
   }
 
-  get isDoubtful(): boolean {
-    return this.#state.isDoubtful;
+  get isRecovering(): boolean {
+    return this.#state.isRecovering;
   }
 
   waitsFor(): readonly NodeId[] {
@@ -219,8 +219,8 @@ export class Raft implements RaftCore {
     return this.#state.promisedIn > 0;
   }
 
-  get lateDoubts(): number {
-    return this.#state.lateDoubts;
+  get lateRecoveries(): number {
+    return this.#state.lateRecoveries;
   }
 
   setWritable(writable: Writable): void {
@@ -238,7 +238,7 @@ export class Raft implements RaftCore {
       outbox.snapshotOffer !== undefined ||
       outbox.removed !== undefined ||
       outbox.supersededBy !== undefined ||
-      s.debt !== this.#handedDebt ||
+      s.requiredLogEnd !== this.#handedLogEnd ||
       log.hasUnwritten ||
       log.hasCommitted ||
       this.#hardChanged() ||
@@ -270,8 +270,9 @@ export class Raft implements RaftCore {
     const leadership: Leadership = { role: s.role, term: s.term, leader: s.leader };
     const isFirstPromise = s.promisedIn !== this.#handedPromise;
     this.#handedPromise = s.promisedIn;
-    const debt = s.debt === this.#handedDebt && !isFirstPromise ? undefined : (s.debt ?? null);
-    this.#handedDebt = s.debt;
+    const requiredLogEnd =
+      s.requiredLogEnd === this.#handedLogEnd && !isFirstPromise ? undefined : (s.requiredLogEnd ?? null);
+    this.#handedLogEnd = s.requiredLogEnd;
     const { outbox } = s;
     s.outbox = emptyOutbox();
     this.#handedHard = hard;
@@ -281,9 +282,9 @@ export class Raft implements RaftCore {
       hardState: storesHard ? hard : undefined,
       entries,
       snapshot,
-      debt,
-      pasts: takePasts(s, promised || debt !== undefined),
-      mustSync: promised || entries.length > 0 || snapshot !== undefined || debt !== undefined,
+      requiredLogEnd,
+      pasts: takePasts(s, promised || requiredLogEnd !== undefined),
+      mustSync: promised || entries.length > 0 || snapshot !== undefined || requiredLogEnd !== undefined,
       messages: outbox.messages,
       messagesAfterPersist: outbox.messagesAfterPersist,
       committedEntries,

@@ -187,15 +187,15 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
   }
 }
 
-/** Handles a heartbeat reply of a doubtful member: appends an entry that will be committed without its help. */
-function mend(s: MemberState, progress: Progress, { isDoubtful, life = 0 }: HeartbeatReply): void {
-  if (isDoubtful !== true) {
+/** Handles a heartbeat reply of a recovering member: appends an entry that will be committed without its help. */
+function mend(s: MemberState, progress: Progress, { isDoubtful: isRecovering, incarnation = 0 }: HeartbeatReply): void {
+  if (isRecovering !== true) {
     progress.mending = undefined;
     return;
   }
-  if (progress.mending?.life === life || !s.hasRoom || s.lead?.transfer) return;
+  if (progress.mending?.life === incarnation || !s.hasRoom || s.lead?.transfer) return;
   if (progress.match > 0) progress.forget(progress.match + 1);
-  progress.mending = { life, index: appendToOwnLog(s, [{ type: 'empty' }]) };
+  progress.mending = { life: incarnation, index: appendToOwnLog(s, [{ type: 'empty' }]) };
 }
 
 /**

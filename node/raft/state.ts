@@ -16,7 +16,6 @@ import type {
   HardState,
   Index,
   KnownPast,
-  LogDebt,
   Message,
   NodeId,
   PreVote,
@@ -25,6 +24,7 @@ import type {
   RaftOptions,
   ReadResult,
   Ready,
+  RequiredLogEnd,
   Role,
   Term,
   Writable,
@@ -149,16 +149,16 @@ export class MemberState {
   /** Counts every tick. */
   now = 0;
   /** The end of a log that this member may have acknowledged and does not hold any more. */
-  debt: LogDebt | undefined;
-  readonly life: number | undefined;
-  /** The newest earlier life of this disk that promised something: no later one is known to have done so. */
+  requiredLogEnd: RequiredLogEnd | undefined;
+  readonly incarnation: number | undefined;
+  /** The newest earlier incarnation of this disk that promised something: no later one is known to have done so. */
   continues: number;
-  /** Whether this life was told what it owes for the earlier ones: whatever else is heard of those is part of that. */
+  /** Whether this incarnation was told what it owes for the earlier ones: whatever else is heard of those is part of that. */
   hasAnswered = false;
-  /** The term of the last promise in this life; 0 before the first. */
+  /** The term of the last promise in this incarnation; 0 before the first. */
   promisedIn: Term = 0;
-  /** See `RaftCore.lateDoubts`. */
-  lateDoubts = 0;
+  /** See `RaftCore.lateRecoveries`. */
+  lateRecoveries = 0;
   /** The last promise of this member that its disk knows of, or that it has been told of and has answered for. */
   standing: Pick<KnownPast, 'term' | 'index'>;
   /** The record of other members' promises. */
@@ -166,11 +166,11 @@ export class MemberState {
   pastsChanged = false;
   /** Tick at which the record of promises may be stored again. */
   pastsDueAt = 0;
-  /** For a doubtful member without a leader: the others' terms, and the ends of their logs. */
-  readonly ends = new Map<NodeId, { readonly term: Term; readonly last: LogDebt }>();
+  /** For a recovering member without a leader: the others' terms, and the ends of their logs. */
+  readonly ends = new Map<NodeId, { readonly term: Term; readonly last: RequiredLogEnd }>();
   /** The term in which it has asked for them a second time; 0 before that. */
   askedAgainIn: Term = 0;
-  /** Members that have sent their record of promises during this life. */
+  /** Members that have sent their record of promises during this incarnation. */
   readonly heardPasts = new Set<NodeId>();
   writable: Writable = { log: true, model: true };
   /** Another member reported the removal of this one. The log here may end before that entry. */
@@ -191,18 +191,18 @@ export class MemberState {
     this.term = hard.term;
     this.vote = hard.vote;
     this.log = new RaftLog(options.log, hard.commit, options.applied, this.limits.tailBytesMax);
-    this.debt = options.debt;
-    this.life = options.life?.number;
+    this.requiredLogEnd = options.requiredLogEnd;
+    this.incarnation = options.incarnation?.number;
     this.pasts = new Map(options.pasts?.map((past) => [past.id, past]));
     const own = this.pasts.get(this.id);
     this.pasts.delete(this.id);
     noteConfiguredGenerations(this);
-    this.continues = own?.life ?? options.life?.continues ?? 0;
-    const lost = this.debt === undefined || isUnknown(this.debt) ? 0 : this.debt.index;
+    this.continues = own?.life ?? options.incarnation?.continues ?? 0;
+    const lost = this.requiredLogEnd === undefined || isUnknown(this.requiredLogEnd) ? 0 : this.requiredLogEnd.index;
     // The record holds the first promise of each term; the log holds the acknowledgements after it.
     this.standing = { term: own?.term ?? this.term, index: Math.max(this.log.lastIndex, lost) };
     if (own !== undefined) this.stand(own);
-    this.settleDebt();
+    this.checkRequiredLogEnd();
     invariant(
       this.log.lastTerm <= this.term,
       () => `the log reaches term ${this.log.lastTerm}, and the stored term is ${this.term}: hard state was lost`,
@@ -230,7 +230,7 @@ export class MemberState {
       generationOf(this.configuration, this.id) === this.generation &&
       !this.removed &&
       this.writable.log &&
-      this.debt === undefined &&
+      this.requiredLogEnd === undefined &&
       !this.log.restoring &&
       !this.log.hasConfigurationBetween(this.log.applied, this.log.commit)
     );
@@ -248,12 +248,14 @@ export class MemberState {
     return votersOf(this.configuration).filter((id) => id !== this.id);
   }
 
-  /** Checks whether the debt is settled. Call this whenever the log or the commit index has grown. */
-  settleDebt(): void {
-    const { debt, log } = this;
-    if (debt === undefined) return;
-    const isUpToDate = log.lastTerm > debt.term || (log.lastTerm === debt.term && log.lastIndex >= debt.index);
-    if (isUpToDate || log.commit >= debt.index) this.debt = undefined;
+  /** Checks whether the required log end is reached. Call this whenever the log or the commit index has grown. */
+  checkRequiredLogEnd(): void {
+    const { requiredLogEnd, log } = this;
+    if (requiredLogEnd === undefined) return;
+    const isUpToDate =
+      log.lastTerm > requiredLogEnd.term ||
+      (log.lastTerm === requiredLogEnd.term && log.lastIndex >= requiredLogEnd.index);
+    if (isUpToDate || log.commit >= requiredLogEnd.index) this.requiredLogEnd = undefined;
   }
 
   get committedInTerm(): boolean {
@@ -261,16 +263,16 @@ export class MemberState {
   }
 
   /** Whether this member lost an unknown part of its past. */
-  get isDoubtful(): boolean {
-    return isUnknown(this.debt);
+  get isRecovering(): boolean {
+    return isUnknown(this.requiredLogEnd);
   }
 
   send(outgoing: Outgoing): void {
-    const life = this.life === undefined ? undefined : { life: this.life };
+    const incarnation = this.incarnation === undefined ? undefined : { incarnation: this.incarnation };
     const { generation } = this;
     const toGeneration = outgoing.toGeneration ?? addressedGeneration(this, outgoing);
     const generations = generation + toGeneration === 0 ? undefined : { generation, toGeneration };
-    const message: Message = { term: this.term, from: this.id, ...life, ...generations, ...outgoing };
+    const message: Message = { term: this.term, from: this.id, ...incarnation, ...generations, ...outgoing };
     const promised = promiseOf(message);
     if (promised !== undefined) this.promise(promised);
     if (promises(message)) this.outbox.messagesAfterPersist.push(message);

@@ -122,7 +122,7 @@ export function mostUpToDate(s: MemberState, lead: LeaderState): NodeId | undefi
 }
 
 /**
- * Whether a quorum was heard since the last check (section 6.2). Doubtful members do not count, because they acknowledge
+ * Whether a quorum was heard since the last check (section 6.2). Recovering members do not count, because they acknowledge
  * nothing. If the leader therefore steps down, the others can report where their logs end.
  */
 export function quorumActive(s: MemberState, lead: LeaderState): boolean {

@@ -105,14 +105,14 @@ export interface ConfChange {
 
 // --------------------------------------------------------------------------------------------------------------- messages
 
-/** The last known promises of a member: its newest life that has sent a message, and the term and log index it promised last. */
+/** The last known promises of a member: its newest incarnation that has sent a message, and the term and log index it promised last. */
 export interface KnownPast {
   readonly id: NodeId;
   /** The generation of the id that this record is about; absent for 0. */
   readonly generation?: number | undefined;
-  /** The number of a life, which rises with each start of the member. */
+  /** The number of an incarnation, which rises with each start of the member. `life` is its stored name. */
   readonly life: number;
-  /** The newest life before `life` that has promised something; 0 if none is known. */
+  /** The newest incarnation before `life` that has promised something; 0 if none is known. */
   readonly before: number;
   /** Set while `life` itself has promised nothing, as far as is known. */
   readonly isSilent?: true | undefined;
@@ -129,8 +129,8 @@ interface Memory {
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Life of the sender; absent if lives are not counted. */
-  readonly life?: number;
+  /** Incarnation of the sender; absent if incarnations are not counted. */
+  readonly incarnation?: number;
   /** Generations of the sender and of the receiver; absent means 0. */
   readonly generation?: number;
   readonly toGeneration?: number;
@@ -178,7 +178,7 @@ export type Append = Envelope & {
   readonly commit: Index;
 };
 /**
- * The answer to an append, or to a heartbeat by a member that has lost entries (`LogDebt`). Accepted: `index` is the last
+ * The answer to an append, or to a heartbeat by a member that has lost entries (`RequiredLogEnd`). Accepted: `index` is the last
  * index known to agree with the leader's log. Rejected: `index` is the `prevIndex` that did not fit, and the hint is the
  * latest place at which the two logs might still agree. Rejected with `index` 0 and a hint: the follower lost entries, so
  * its earlier acknowledgements no longer count.
@@ -198,8 +198,8 @@ export type Heartbeat = Envelope &
     readonly commit: Index;
     readonly readContext?: ReadContext | undefined;
     /**
-     * For a doubtful member in its present life: the entry was committed without its help, and holding this entry settles
-     * its debt.
+     * For a recovering member in its present incarnation: the entry was committed without its help, and this entry becomes
+     * its required log end.
      */
     readonly owed?: { readonly life: number; readonly index: Index } | undefined;
   };
@@ -208,7 +208,7 @@ export type HeartbeatReply = Envelope & {
   readonly readContext?: ReadContext | undefined;
   /** The follower stores no new command, see {@link Writable}; members of earlier versions leave it out. */
   readonly full?: true | undefined;
-  /** The follower lost part of its past, and acknowledges nothing until the leader has named its debt. */
+  /** The follower lost part of its past, and acknowledges nothing until the leader has named its required log end. */
   readonly isDoubtful?: true | undefined;
 };
 
@@ -355,8 +355,8 @@ export interface Ready {
   readonly entries: readonly Entry[];
   /** To be installed whole in place of log and state machine, before `entries`. */
   readonly snapshot?: SnapshotMeta;
-  /** To be stored when it changed: the debt of this member, or null once it is settled. */
-  readonly debt?: LogDebt | null;
+  /** To be stored when it changed: the required log end of this member, or null once it is reached. */
+  readonly requiredLogEnd?: RequiredLogEnd | null;
   /** To be stored with the next write: the record of the members' promises, its own among them. */
   readonly pasts?: readonly KnownPast[];
   /** The disk must be synced before `persisted`. False when nothing changed but the commit index. */
@@ -380,7 +380,7 @@ export interface Ready {
   readonly leadership?: Leadership;
   /** This member has been removed from the cluster; reported once. */
   readonly removed?: { readonly by: NodeId; readonly index: Index };
-  /** A later life of this member has sent messages: stop this process. The next life must begin after that one. */
+  /** A later incarnation of this member has sent messages: stop this process. The next incarnation must begin after that one. */
   readonly supersededBy?: number;
 }
 
@@ -462,12 +462,12 @@ export interface RaftStatus {
 // ---------------------------------------------------------------------------------------------------------------- options
 
 /**
- * The debt of a member that lost entries which it may have acknowledged. The member must first hold a log at least as up to date
+ * The required log end of a member that lost entries which it may have acknowledged. The member must first hold a log at least as up to date
  * (section 3.6.1) as one that ends with `index` in `term`. Until then, or until it knows `index` to be committed, the member
  * does not campaign, and votes only for a candidate that holds such a log. If the member cannot know what it lost, a leader
- * names the debt: see `data-loss.ts`. docs/raft.md has the argument.
+ * names the required log end: see `data-loss.ts`. docs/raft.md has the argument.
  */
-export interface LogDebt {
+export interface RequiredLogEnd {
   readonly index: Index;
   readonly term: Term;
 }
@@ -494,10 +494,10 @@ export interface RaftOptions {
   /** Applied index of the state machine, and its configuration at that index. */
   readonly applied: Index;
   readonly configuration: Configuration;
-  /** The debt stored last; see `LogDebt`. */
-  readonly debt?: LogDebt;
-  /** The number of the life that begins, and of the previous life on this disk; see `data-loss.ts`. Absent: lives are not counted. */
-  readonly life?: { readonly number: number; readonly continues: number };
+  /** The required log end stored last; see `RequiredLogEnd`. */
+  readonly requiredLogEnd?: RequiredLogEnd;
+  /** The number of the incarnation that begins, and of the previous incarnation on this disk; see `data-loss.ts`. Absent: incarnations are not counted. */
+  readonly incarnation?: { readonly number: number; readonly continues: number };
   /** The stored record of other members' promises. */
   readonly pasts?: readonly KnownPast[];
   /** A random number in [0, 1). The core has no other source of randomness. */
@@ -577,19 +577,19 @@ export interface RaftCore {
   setSyncTicks(ticks: number): void;
   /** Reports whether the disk has room; see {@link Writable}. */
   setWritable(writable: Writable): void;
-  /** The debt of this member; see `LogDebt`. */
-  readonly debt: LogDebt | undefined;
+  /** The required log end of this member; see `RequiredLogEnd`. */
+  readonly requiredLogEnd: RequiredLogEnd | undefined;
   /** Whether this member lost an unknown part of its past. Such a member neither votes nor acknowledges. */
-  readonly isDoubtful: boolean;
-  /** On a doubtful member without a leader: the members that have not yet reported where their log ends. */
+  readonly isRecovering: boolean;
+  /** On a recovering member without a leader: the members that have not yet reported where their log ends. */
   waitsFor(): readonly NodeId[];
-  /** Whether this member has voted or acknowledged during this life. */
+  /** Whether this member has voted or acknowledged during this incarnation. */
   readonly hasPromised: boolean;
   /**
-   * How often this voter learned of a lost past only after it had voted or acknowledged during this life. Those promises may
+   * How often this voter learned of a lost past only after it had voted or acknowledged during this incarnation. Those promises may
    * have elected a leader that lacks committed entries, which nothing in the core can repair.
    */
-  readonly lateDoubts: number;
+  readonly lateRecoveries: number;
   /** Whether `ready` would return work. */
   hasReady(): boolean;
   /**

@@ -31,7 +31,7 @@ import { type DirectoryLock, lockDirectory, lockFileName } from './directory/loc
 import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
 import { OpenFiles } from './directory/open-files.js';
 import { finishReset } from './directory/reset.js';
-import { doubtCopy, dropDamagedTail } from './log/lost-past.js';
+import { dropDamagedTail, markCopyAsRecovering } from './log/lost-past.js';
 import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
 import { type PreparedHash, prepareInThread } from './model/hash-model.js';
 import { SqliteModelStore } from './model/model-store.js';
@@ -157,7 +157,7 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     const model = openModel(options.directory, raft);
     dropDamagedTail({ raft, model });
     if (raft.isCopy()) {
-      doubtCopy({ raft, model });
+      markCopyAsRecovering({ raft, model });
       // The original may have begun the cluster since, and voted in it.
       raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
     }
@@ -327,7 +327,7 @@ class FileStorage implements DirectoryStorage {
     await this.#exchange(
       initialName,
       { index: meta.position.index, term: meta.term, timeline: meta.position.timeline },
-      { hardState: state.hardState, debt: null },
+      { hardState: state.hardState, requiredLogEnd: null },
       state.identity,
     );
   }

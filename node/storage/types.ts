@@ -16,9 +16,9 @@ import type {
   HardState,
   Index,
   KnownPast,
-  LogDebt,
   LogStore,
   NodeId,
+  RequiredLogEnd,
   SnapshotMeta,
   Term,
 } from '../raft/types.js';
@@ -59,8 +59,8 @@ export interface RemovedMark {
 
 /** Everything that one turn of the loop must make durable. An absent part leaves the stored value as it is. */
 export interface PersistBatch {
-  /** The debt of the member from now on; null if it has none. */
-  readonly debt?: LogDebt | null;
+  /** The required log end of the member from now on; null if it has none. */
+  readonly requiredLogEnd?: RequiredLogEnd | null;
   /** The member's record of other members' promises. Without other changes it waits for the next write. */
   readonly pasts?: readonly KnownPast[];
   /** Entries to append, without a gap. Stored entries at or after the first of these are deleted. */
@@ -86,7 +86,7 @@ export interface RaftStore extends LogStore, NoteStore {
   identity(): Identity | null;
   /**
    * A number that rises each time the directory is opened to serve: the time of day, or the last number plus one if that is
-   * higher. So a member on an older copy of a directory, or on an empty one, begins a life later than any that it does not
+   * higher. So a member on an older copy of a directory, or on an empty one, begins an incarnation later than any that it does not
    * know of.
    */
   incarnation(): number;
@@ -113,10 +113,10 @@ export interface RaftStore extends LogStore, NoteStore {
   setIdentity(identity: Identity): void;
   /** Durable when it returns. `removedMark` reports the mark even if this throws `storage-full`. */
   markRemoved(mark: RemovedMark): void;
-  /** The debt stored last; the core knows whether it is settled. */
-  debt(): LogDebt | null;
+  /** The required log end stored last; the core knows whether it is reached. */
+  requiredLogEnd(): RequiredLogEnd | null;
   /**
-   * Drops a damaged entry and all after it, none of them known to be committed, and stores the resulting debt in the same
+   * Drops a damaged entry and all after it, none of them known to be committed, and stores the resulting required log end in the same
    * write. The core must then be created again from the remaining log.
    */
   dropDamagedFrom(index: Index): void;

@@ -12,7 +12,7 @@ export class HeldWrites {
   #entries: readonly Entry[];
   #hardState: HardState | undefined;
   #snapshot: SnapshotMeta | undefined;
-  #debt: Ready['debt'];
+  #requiredLogEnd: Ready['requiredLogEnd'];
   #pasts: Ready['pasts'];
   #messages: readonly Message[];
 
@@ -21,7 +21,7 @@ export class HeldWrites {
     this.#entries = first.entries;
     this.#hardState = first.hardState;
     this.#snapshot = first.snapshot;
-    this.#debt = first.debt;
+    this.#requiredLogEnd = first.requiredLogEnd;
     this.#pasts = first.pasts;
     this.#messages = first.messagesAfterPersist;
   }
@@ -37,7 +37,7 @@ export class HeldWrites {
     }
     this.#hardState = ready.hardState ?? this.#hardState;
     this.#snapshot = ready.snapshot ?? this.#snapshot;
-    this.#debt = ready.debt === undefined ? this.#debt : ready.debt;
+    this.#requiredLogEnd = ready.requiredLogEnd === undefined ? this.#requiredLogEnd : ready.requiredLogEnd;
     this.#pasts = ready.pasts ?? this.#pasts;
     this.#messages = [...this.#messages, ...ready.messagesAfterPersist].slice(-messagesMax);
   }
@@ -56,7 +56,7 @@ export class HeldWrites {
       entries: this.#entries,
       hardState: this.#hardState,
       snapshot: this.#snapshot,
-      debt: this.#debt,
+      requiredLogEnd: this.#requiredLogEnd,
       pasts: this.#pasts,
       mustSync: true,
       messages: [],

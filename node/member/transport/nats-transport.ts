@@ -1,6 +1,6 @@
 /**
  * Carries messages between members over NATS, in two lanes on two connections. It drops and counts messages that cannot be
- * decoded, that belong to another cluster, or that come from an earlier life of the sender.
+ * decoded, that belong to another cluster, or that come from an earlier incarnation of the sender.
  */
 
 import { QuorateError, toQuorateError, validate, wireErrorSchema } from '../../../messaging/errors.js';
@@ -191,7 +191,7 @@ export class NatsTransport implements Transport {
       this.#options.onOtherLog(from, logTimeline, relation);
       return this.#drop('other-log');
     }
-    // Each generation of an id counts its own lives.
+    // Each generation of an id counts its own incarnations.
     const { generation = 0 } = envelope.message;
     const sender = generation === 0 ? from : `${from}.${generation}`;
     if (envelope.incarnation < (this.#incarnations.get(sender) ?? 0)) return this.#drop('earlier-incarnation');
@@ -220,11 +220,15 @@ function toWire(message: Message): RaftWireMessage {
   return message as RaftWireMessage;
 }
 
-function fromWire(message: RaftWireMessage, life: number): Message {
+function fromWire(message: RaftWireMessage, incarnation: number): Message {
   if (message.type === 'proposeReply' && message.result.ok) {
-    return { ...message, life, result: { ok: true, term: message.result.term ?? 0, index: message.result.index } };
+    return {
+      ...message,
+      incarnation,
+      result: { ok: true, term: message.result.term ?? 0, index: message.result.index },
+    };
   }
-  return { ...message, life } as Message;
+  return { ...message, incarnation } as Message;
 }
 
 function respond(message: Msg, first: number, body: Uint8Array): void {

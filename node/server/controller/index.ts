@@ -291,7 +291,7 @@ export class Controller {
       if (toQuorateError(error).code !== 'damaged') throw error;
       return this.failed(error);
     }
-    this.#watches.lostPast.watchDebt(member);
+    this.#watches.lostPast.watchLostEntries(member);
     member.start();
     this.#services.start();
   }
@@ -328,7 +328,7 @@ export class Controller {
     this.#context.events.restart(index);
     if (this.#state.now === 'blank') {
       this.#state.now = 'member';
-      if (this.#replica.member !== undefined) this.#watches.lostPast.watchDebt(this.#replica.member);
+      if (this.#replica.member !== undefined) this.#watches.lostPast.watchLostEntries(this.#replica.member);
       this.#services.start();
     }
     this.#services.refresh();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Invitation, MembershipAnswer, Probe } from '../../member/transport/peer-messages.js';
-import { unknownDebt } from '../../raft/index.js';
+import { unknownLogEnd } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { CredentialTrial } from '../watch/credentials.js';
@@ -81,7 +81,7 @@ export class Candidate {
     this.#refuseUnlessBlank();
     // The controller is already joining this cluster, or was already called back.
     if (this.#isJoining(invitation)) return;
-    this.#context.storage.raft.persist({ debt: unknownDebt });
+    this.#context.storage.raft.persist({ requiredLogEnd: unknownLogEnd });
     this.prepare(invitation, from);
   }
 

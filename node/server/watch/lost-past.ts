@@ -1,6 +1,6 @@
 /**
  * Reports a member whose log cannot be trusted, and takes it out of service where no leader can mend the log. Dropped
- * entries, an older copy and an emptied disk are a debt that ends by itself (`node/raft/data-loss.ts`). A log that a recovery left
+ * entries, an older copy and an emptied disk are repaired automatically (`node/raft/data-loss.ts`). A log that a recovery left
  * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
  */
 import { QuorateError } from '../../../messaging/errors.js';
@@ -27,11 +27,11 @@ export interface LostPastOptions {
   readonly events: Pick<EventPublisher, 'cluster'>;
 }
 
-const watchDebtEveryMs = 500;
+const watchEveryMs = 500;
 const lateAlarm = 'voted-after-loss';
 type Owed = 'past-lost' | 'log-damaged';
 
-function describeDebt(nodeId: string, code: Owed, missing: readonly string[]): { message: string; remedy: string } {
+function describeLoss(nodeId: string, code: Owed, missing: readonly string[]): { message: string; remedy: string } {
   const disk = `Check the disk of ${nodeId}. If this happens again, replace the controller.`;
   if (code === 'log-damaged')
     return {
@@ -70,31 +70,31 @@ export class LostPast {
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
   /** The late doubts of the present member that were reported. */
-  #lateDoubts = 0;
+  #lateRecoveries = 0;
 
   constructor(options: LostPastOptions) {
     this.#options = options;
   }
 
-  /** Reports the debt of a member that has just begun, until it is settled. */
-  watchDebt({ core }: Member): void {
+  /** Reports that a member which has just started lacks entries, until it has them again. */
+  watchLostEntries({ core }: Member): void {
     const { clock } = this.#options;
     this.stop();
-    this.#lateDoubts = 0;
+    this.#lateRecoveries = 0;
     const look = (): void => {
-      this.#lookAtLateDoubts(core);
-      this.#lookAtDebt(core);
+      this.#lookAtLateRecoveries(core);
+      this.#lookAtLostEntries(core);
     };
     look();
-    this.#stopWatching = clock.every(watchDebtEveryMs, look);
+    this.#stopWatching = clock.every(watchEveryMs, look);
   }
 
   /** Equal models do not end this alarm: a leader may have replaced the lost entries on every member. */
-  #lookAtLateDoubts({ lateDoubts }: Member['core']): void {
+  #lookAtLateRecoveries({ lateRecoveries }: Member['core']): void {
     const { nodeId, storage, alarms, log } = this.#options;
     const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
-    if (lateDoubts > this.#lateDoubts) {
-      this.#lateDoubts = lateDoubts;
+    if (lateRecoveries > this.#lateRecoveries) {
+      this.#lateRecoveries = lateRecoveries;
       storage.raft.note({ promisedAfterLoss: true });
       log.error(lateAlarm, message);
     }
@@ -118,18 +118,19 @@ export class LostPast {
     return true;
   }
 
-  #lookAtDebt(core: Member['core']): void {
+  #lookAtLostEntries(core: Member['core']): void {
     const { nodeId, log, alarms, events, storage } = this.#options;
     const before = this.#owes;
-    // A doubtful member first learns what it lost, and then fetches it. Keep the same code for both.
-    this.#owes = core.debt === undefined ? undefined : core.isDoubtful ? 'past-lost' : (before ?? 'log-damaged');
+    // A recovering member first learns what it lost, and then fetches it. Keep the same code for both.
+    this.#owes =
+      core.requiredLogEnd === undefined ? undefined : core.isRecovering ? 'past-lost' : (before ?? 'log-damaged');
     const code = this.#owes;
     if (before !== undefined && before !== code) alarms.clear(before);
     if (code === undefined) {
       if (before !== undefined) log.info('the lost log entries were received again');
       return;
     }
-    const { message, remedy } = describeDebt(nodeId, code, core.waitsFor());
+    const { message, remedy } = describeLoss(nodeId, code, core.waitsFor());
     alarms.raise(code, { code, severity: 'warning', message, remedy });
     if (before === code) return;
     log.warn(code, message, { lastIndex: storage.raft.lastIndex() });

@@ -22,7 +22,7 @@ import { fail, ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import { unknownDebt } from '../../raft/data-loss.js';
+import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import { inspectSnapshot } from '../snapshots/inspect.js';
@@ -141,7 +141,7 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
 }
 
 /** Reports damage that repairs itself, as long as another member with the entries is reachable. */
-function examineTail({ droppable, debt, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
+function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
   const [first] = droppable;
   const healing =
     'Start it while the other voters run: there is nothing else to do. If this happens again, examine the disk, and replace the controller: `quorate members replace ID NEW`.';
@@ -154,13 +154,13 @@ function examineTail({ droppable, debt, hardState, lastIndex }: DirectoryFacts['
         healing,
       ),
     );
-  if (debt !== null)
+  if (requiredLogEnd !== null)
     findings.push(
       warn(
         'debt',
-        debt.index === unknownDebt.index
+        requiredLogEnd.index === unknownLogEnd.index
           ? 'The directory is a copy, or lacks entries that its member had acknowledged: the member neither votes nor acknowledges until it has caught up.'
-          : `It lost entries that it may have acknowledged, up to ${debt.index} in term ${debt.term}: it does not vote until it has them again.`,
+          : `It lost entries that it may have acknowledged, up to ${requiredLogEnd.index} in term ${requiredLogEnd.term}: it does not vote until it has them again.`,
         healing,
       ),
     );

@@ -21,8 +21,8 @@ export interface RaftFacts {
   /** A snapshot whose install was committed and not finished. */
   readonly pendingInstall: StateValue<'install'> | null;
   /** Entries that the member dropped and has not received again; until then it does not vote. */
-  readonly debt: StateValue<'debt'> | null;
-  /** The directory is a copy that no controller has opened yet, so it may lack entries without having a debt. */
+  readonly requiredLogEnd: StateValue<'debt'> | null;
+  /** The directory is a copy that no controller has opened yet, so it may lack entries without having a required log end. */
   readonly isCopy?: boolean;
   /**
    * Damaged entries that are not known to be committed. A start drops them, and the leader sends them again. Found only in a

@@ -53,7 +53,7 @@ const blankRaft: RaftFacts = {
   removed: null,
   standalone: false,
   pendingInstall: null,
-  debt: null,
+  requiredLogEnd: null,
   droppable: [],
   damage: [],
 };
@@ -157,7 +157,7 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
     removed,
     standalone,
     pendingInstall,
-    debt: row('debt') ?? null,
+    requiredLogEnd: row('debt') ?? null,
     isCopy: isCopied(database.name, row('origin'), row('writeMark')),
     droppable: [],
     damage,

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
-import type { Entry, HardState, Index, KnownPast, LogDebt } from '../../raft/types.js';
+import type { Entry, HardState, Index, KnownPast, RequiredLogEnd } from '../../raft/types.js';
 import type { CompactionPoint, Identity } from '../types.js';
 
 export const blankHardState: HardState = { term: 0, vote: '', commit: 0 };
@@ -63,8 +63,12 @@ export function mayDrop(
   return index > Math.max(held.commit, held.applied) && held.voters.some((id) => id !== held.self);
 }
 
-/** The debt after dropping log entries up to `lastIndex`, combined with any earlier debt. */
-export function debtAfter(before: LogDebt | null, hardState: HardState, lastIndex: Index): LogDebt {
+/** The required log end after dropping log entries up to `lastIndex`, combined with any earlier required log end. */
+export function requiredLogEndAfter(
+  before: RequiredLogEnd | null,
+  hardState: HardState,
+  lastIndex: Index,
+): RequiredLogEnd {
   return { index: Math.max(lastIndex, before?.index ?? 0), term: Math.max(hardState.term, before?.term ?? 0) };
 }
 

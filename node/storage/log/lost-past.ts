@@ -1,9 +1,9 @@
 /**
- * Turns the losses that a directory itself shows into a debt: damage above the known commit index, and a directory that is a
- * copy, which may be older than the member's last promises. Only other voters can settle a debt, so a single voter has none.
+ * Turns the losses that a directory itself shows into a required log end: damage above the known commit index, and a directory that is a
+ * copy, which may be older than the member's last promises. Only other voters can supply the missing entries, so a single voter has none.
  */
 import type { QuorateError } from '../../../messaging/errors.js';
-import { unknownDebt } from '../../raft/index.js';
+import { unknownLogEnd } from '../../raft/index.js';
 import type { Storage } from '../types.js';
 import { mayDrop } from './log-rules.js';
 
@@ -25,10 +25,10 @@ export function dropDamagedTail({ raft, model }: Stores, met?: QuorateError): bo
   return true;
 }
 
-/** Marks the member on a copied directory as doubtful, and returns whether it did. */
-export function doubtCopy({ raft, model }: Stores): boolean {
+/** Marks the member on a copied directory as recovering, and returns whether it did. */
+export function markCopyAsRecovering({ raft, model }: Stores): boolean {
   const voters = model.meta()?.configuration.voters ?? [];
   if (raft.standalone() || !voters.some((id) => id !== raft.identity()?.nodeId)) return false;
-  raft.persist({ debt: unknownDebt });
+  raft.persist({ requiredLogEnd: unknownLogEnd });
   return true;
 }

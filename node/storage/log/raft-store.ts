@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
-import type { Entry, HardState, Index, KnownPast, LogDebt, Term } from '../../raft/types.js';
+import type { Entry, HardState, Index, KnownPast, RequiredLogEnd, Term } from '../../raft/types.js';
 import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';
 import { sizeOf } from '../directory/files.js';
 import { isCopied, originOf } from '../directory/origin.js';
@@ -22,10 +22,10 @@ import {
   blankHardState,
   checkEntries,
   checkHardState,
-  debtAfter,
   incarnationAfter,
   pastsAtStart,
   refuseOther,
+  requiredLogEndAfter,
 } from './log-rules.js';
 import { type Notes, StateRows, type StateValue } from './state-rows.js';
 
@@ -201,7 +201,7 @@ export class SqliteRaftStore implements RaftStore {
     return this.#state.get('install');
   }
 
-  debt(): LogDebt | null {
+  requiredLogEnd(): RequiredLogEnd | null {
     return this.#state.get('debt') ?? null;
   }
 
@@ -282,7 +282,7 @@ export class SqliteRaftStore implements RaftStore {
     const promised = next.term !== this.#hardState.term || next.vote !== this.#hardState.vote;
     const commitUnwritten = this.#commitUnwritten || next.commit !== this.#hardState.commit;
     this.#takePasts(batch);
-    if (entries.length === 0 && !promised && batch.debt === undefined) {
+    if (entries.length === 0 && !promised && batch.requiredLogEnd === undefined) {
       this.#hardState = next;
       this.#commitUnwritten = commitUnwritten;
       return false;
@@ -290,7 +290,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#writeMarked(() => {
       this.#writeEntries(entries);
       if (promised || commitUnwritten) this.#state.put('hardState', next);
-      this.#writePast(batch.debt);
+      this.#writePast(batch.requiredLogEnd);
     });
     this.#hardState = next;
     this.#commitUnwritten = false;
@@ -304,10 +304,10 @@ export class SqliteRaftStore implements RaftStore {
       index > this.#hardState.commit && index <= this.#lastIndex,
       () => `entry ${index} is not one that may be dropped (${this.#hardState.commit} to ${this.#lastIndex})`,
     );
-    const debt = debtAfter(this.debt(), this.#hardState, this.#lastIndex);
+    const requiredLogEnd = requiredLogEndAfter(this.requiredLogEnd(), this.#hardState, this.#lastIndex);
     this.#write(() => {
       this.#statements.deleteFrom.run(index);
-      this.#state.put('debt', debt);
+      this.#state.put('debt', requiredLogEnd);
       this.#state.put('hardState', this.#hardState);
     });
     this.#commitUnwritten = false;
@@ -347,7 +347,7 @@ export class SqliteRaftStore implements RaftStore {
       this.#state.put('compactionPoint', point);
       this.#state.put('hardState', hardState);
       this.#state.put('install', commit.pending);
-      this.#writePast(commit.debt);
+      this.#writePast(commit.requiredLogEnd);
       this.#state.delete('standalone');
       if (commit.endsRemoval === true) this.#state.delete('removed');
       if (identity !== undefined) this.#state.put('identity', identity);
@@ -447,10 +447,10 @@ export class SqliteRaftStore implements RaftStore {
     this.#pastsUnwritten = true;
   }
 
-  #writePast(debt: LogDebt | null | undefined): void {
+  #writePast(requiredLogEnd: RequiredLogEnd | null | undefined): void {
     if (this.#pastsUnwritten) this.#state.put('pasts', [...this.#pasts]);
-    if (debt === null) this.#state.delete('debt');
-    else if (debt !== undefined) this.#state.put('debt', debt);
+    if (requiredLogEnd === null) this.#state.delete('debt');
+    else if (requiredLogEnd !== undefined) this.#state.put('debt', requiredLogEnd);
   }
 
   #writeEntries(entries: readonly Entry[]): void {

@@ -130,7 +130,7 @@ export function logAfterRecovery({ position, term }: ModelMeta): {
   const { index, timeline } = position;
   return {
     point: { index, term, timeline },
-    batch: { hardState: { term, vote: '', commit: index }, debt: null, pasts: [], endsRemoval: true },
+    batch: { hardState: { term, vote: '', commit: index }, requiredLogEnd: null, pasts: [], endsRemoval: true },
   };
 }
 

@@ -33,11 +33,11 @@ const first = initialConfiguration(['a', 'b', 'c']);
 const without = after(first, { type: 'remove', id: 'c' });
 const again = after(without, { type: 'addLearner', id: 'c', readmit: true }, { type: 'addVoter', id: 'c' });
 const hint = { commit: 0, commitTerm: 0 };
-const heartbeat = { type: 'heartbeat', term: 1, commit: 0, life: 1 } as const;
+const heartbeat = { type: 'heartbeat', term: 1, commit: 0, incarnation: 1 } as const;
 
 function start(id: string, configuration: Configuration, generation = 0): Raft {
-  const life = { number: 10, continues: 0 };
-  const raft = new Raft({ id, generation, configuration, life, log: new Disk(), applied: 0, random: () => 0 });
+  const incarnation = { number: 10, continues: 0 };
+  const raft = new Raft({ id, generation, configuration, incarnation, log: new Disk(), applied: 0, random: () => 0 });
   work(raft);
   return raft;
 }
@@ -93,10 +93,10 @@ test('the old directory is told of its removal in a message that the new one ign
   t.is(hear(start('c', again, 1), told), undefined);
 });
 
-test('a member that missed the readmission follows the new directory, whatever life the old one had', (t) => {
+test('a member that missed the readmission follows the new directory, whatever incarnation the old one had', (t) => {
   for (const configuration of [first, without]) {
     const a = start('a', configuration);
-    hear(a, { type: 'heartbeatReply', term: 0, from: 'c', to: 'a', life: 99 });
+    hear(a, { type: 'heartbeatReply', term: 0, from: 'c', to: 'a', incarnation: 99 });
     const ready = hear(a, { ...heartbeat, from: 'c', to: 'a', generation: 1 });
     t.is(a.leader, 'c');
     t.like(ready?.messages[0], { type: 'heartbeatReply', toGeneration: 1 });
@@ -106,19 +106,19 @@ test('a member that missed the readmission follows the new directory, whatever l
 test('the vote of the new directory does not count where the configuration means the old one', (t) => {
   const a = start('a', first);
   a.campaign();
-  const granted = { type: 'preVoteReply', to: 'a', term: 1, granted: true, life: 1, ...hint } as const;
+  const granted = { type: 'preVoteReply', to: 'a', term: 1, granted: true, incarnation: 1, ...hint } as const;
   hear(a, { ...granted, from: 'c', generation: 1 });
   t.is(a.role, 'preCandidate');
   hear(a, { ...granted, from: 'b' });
   t.is(a.role, 'candidate');
 });
 
-test('the new directory neither answers for the promises of the old one, nor gives way to its lives', (t) => {
+test('the new directory neither answers for the promises of the old one, nor gives way to its incarnations', (t) => {
   const c = start('c', again, 1);
   const past = { id: 'c', life: 99, before: 0, term: 1, index: 50 };
   const message = { ...heartbeat, from: 'a', to: 'c', toGeneration: 1 };
   t.is(hear(c, { ...message, pasts: [past] })?.supersededBy, undefined);
-  t.false(c.isDoubtful);
+  t.false(c.isRecovering);
   t.is(hear(c, { ...message, pasts: [{ ...past, generation: 1 }] })?.supersededBy, 99);
 });
 

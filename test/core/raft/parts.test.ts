@@ -202,7 +202,7 @@ test('reads: all that wait are given up together', (t) => {
 
 // --------------------------------------------------------------------------------------------------------------- forwarded
 
-test('forwarded: names differ between two lives, and each ends once', (t) => {
+test('forwarded: names differ between two incarnations, and each ends once', (t) => {
   const random = new Random(5);
   const [one, two] = [new Forwarded('a', random.next, defaultLimits), new Forwarded('a', random.next, defaultLimits)];
   const name = one.addProposal('p') ?? '';

@@ -1,12 +1,12 @@
 /** A member that lost part of its past: filled up before it votes or acknowledges again (`node/raft/data-loss.ts`). */
 import test from 'ava';
-import { type Message, unknownDebt } from '../../../node/raft/index.js';
+import { type Message, unknownLogEnd } from '../../../node/raft/index.js';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';
 
 const hint = { commit: 0, commitTerm: 0 };
-/** A sender's record of `a`, with or without its present life. */
+/** A sender's record of `a`, with or without its present incarnation. */
 const remembers = (life: number, term = 0) => [{ id: 'a', life, before: 0, term, index: 0 }];
 
 /** `a` leads, and what `b` has on its disk goes back to before the last write. */
@@ -26,11 +26,11 @@ test('an older copy is noticed by what the others remember, filled up without it
   const cluster = withOlderCopy();
   const from = cluster.sent.length;
   cluster.restart('b').tick();
-  t.true(cluster.raft('b').isDoubtful);
+  t.true(cluster.raft('b').isRecovering);
   const acknowledged = () =>
     cluster.sent.slice(from).some((each) => each.from === 'b' && each.type === 'appendReply' && !each.rejected);
   t.false(acknowledged());
-  cluster.tickUntil(() => cluster.raft('b').debt === undefined);
+  cluster.tickUntil(() => cluster.raft('b').requiredLogEnd === undefined);
   cluster.tick(3);
   t.true(acknowledged());
   t.deepEqual(cluster.values('b'), ['before', 'after']);
@@ -44,7 +44,7 @@ test('an older copy is noticed by what the others remember, filled up without it
 test('while the only one that holds what it lost is away it elects nobody, names that one, and goes on when it is back', (t) => {
   const cluster = withOlderCopy();
   cluster.crash('a');
-  cluster.member('b').disk.debt = unknownDebt; // its directory is a copy
+  cluster.member('b').disk.requiredLogEnd = unknownLogEnd; // its directory is a copy
   cluster.restart('b').tick(80);
   t.is(cluster.leader, undefined);
   t.deepEqual(cluster.raft('b').waitsFor(), ['a']);
@@ -57,34 +57,34 @@ test('while the only one that holds what it lost is away it elects nobody, names
 test('copies of all members, started together, find out by themselves which is the best', (t) => {
   const cluster = withOlderCopy();
   for (const id of ['a', 'c']) cluster.crash(id);
-  for (const id of ['a', 'b', 'c']) cluster.member(id).disk.debt = unknownDebt;
+  for (const id of ['a', 'b', 'c']) cluster.member(id).disk.requiredLogEnd = unknownLogEnd;
   for (const id of ['a', 'b', 'c']) cluster.restart(id);
   cluster.tickUntil(() => cluster.leader !== undefined);
   cluster.tickUntil(() => ['a', 'b', 'c'].every((id) => cluster.values(id).length === 2));
   t.deepEqual(cluster.values('b'), ['before', 'after']);
 });
 
-test('a vote that it has forgotten makes it doubtful, although no entry is missing', (t) => {
-  const lone = new Lone({ log: [1], hasLives: true });
+test('a vote that it has forgotten starts a recovery, although no entry is missing', (t) => {
+  const lone = new Lone({ log: [1], hasIncarnations: true });
   const answer = { type: 'preVoteReply', term: 1, granted: false, ...hint } as const;
   lone.hear({ ...answer, pasts: [{ id: 'a', life: 1, before: 0, term: 1, index: 1 }] });
-  t.false(lone.raft.isDoubtful);
+  t.false(lone.raft.isRecovering);
   lone.hear({ ...answer, pasts: [{ id: 'a', life: 1, before: 0, term: 2, index: 0 }] });
-  t.true(lone.raft.isDoubtful);
+  t.true(lone.raft.isRecovering);
 });
 
-test('where the logs of the others end counts only if they say it after this life has begun', (t) => {
-  const lone = new Lone({ log: [1, 1], hasLives: true, debt: unknownDebt });
-  const end = { type: 'preVote', life: 1, lastTerm: 1, ...hint } as const;
+test('where the logs of the others end counts only if they say it after this incarnation has begun', (t) => {
+  const lone = new Lone({ log: [1, 1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
+  const end = { type: 'preVote', incarnation: 1, lastTerm: 1, ...hint } as const;
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 2, pasts: remembers(0) });
   t.deepEqual(lone.raft.waitsFor(), ['b', 'c'], 'these were under way when it still had what it lost');
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 3, pasts: remembers(1) });
-  t.true(lone.raft.isDoubtful, 'what one of them has stored since, the other may have counted');
+  t.true(lone.raft.isRecovering, 'what one of them has stored since, the other may have counted');
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, 1) });
-  t.true(lone.raft.isDoubtful, 'these were under way when it asked again');
+  t.true(lone.raft.isRecovering, 'these were under way when it asked again');
   for (const from of ['b', 'c'])
     lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, lone.raft.term) });
-  t.deepEqual(lone.raft.debt, { term: 1, index: 4 });
+  t.deepEqual(lone.raft.requiredLogEnd, { term: 1, index: 4 });
 });
 
 test('an entry that was committed with a forgotten acknowledgement, after another had said where its log ends, is not lost', (t) => {
@@ -92,7 +92,7 @@ test('an entry that was committed with a forgotten acknowledgement, after anothe
   const { network } = cluster;
   const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
   const copy = b.disk.copy();
-  copy.debt = unknownDebt;
+  copy.requiredLogEnd = unknownLogEnd;
   // The disk of the leader hangs. The follower `b` stores the entry, and its answer is under way while it goes back.
   a.diskHangs = true;
   a.raft.propose([bytes('x')], 'x');
@@ -139,7 +139,7 @@ test('a member that has started and not applied its configuration yet says what 
   c.restart();
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
   cluster.tick(80);
-  t.true(a.raft.isDoubtful);
+  t.true(a.raft.isRecovering);
   t.is(cluster.leader, undefined);
   cluster.restart('b').tickUntil(() => cluster.values('a').length > 0);
   t.deepEqual(cluster.values('a'), ['x']);
@@ -172,21 +172,21 @@ test('a member that has started and not applied its configuration yet votes for 
 });
 
 test('it learns what it owes in a term in which it cannot have voted before', (t) => {
-  const lone = new Lone({ log: [1, 1], hasLives: true, debt: unknownDebt });
-  const end = { type: 'preVote', life: 1, lastTerm: 1, lastIndex: 2, ...hint, pasts: remembers(1) } as const;
+  const lone = new Lone({ log: [1, 1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
+  const end = { type: 'preVote', incarnation: 1, lastTerm: 1, lastIndex: 2, ...hint, pasts: remembers(1) } as const;
   lone.hear({ ...end, from: 'b', term: 5 });
   lone.hear({ ...end, from: 'c', term: 4 });
   const { term } = lone.raft;
   t.is(term, 5);
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term, pasts: remembers(1, term) });
-  t.is(lone.raft.debt, undefined);
+  t.is(lone.raft.requiredLogEnd, undefined);
   const vote = { type: 'vote', lastTerm: 1, lastIndex: 2, transfer: false, ...hint } as const;
   t.like(lone.hear({ ...vote, from: 'c', term: term - 1 }).at(-1), { type: 'voteReply', granted: false });
   t.like(lone.hear({ ...vote, from: 'c', term }).at(-1), { type: 'voteReply', granted: true });
 });
 
 test('told to take over it does not vote for itself before the others have said what it has promised', (t) => {
-  const lone = new Lone({ log: [1], hasLives: true });
+  const lone = new Lone({ log: [1], hasIncarnations: true });
   lone.hear({ type: 'timeoutNow', term: 1 });
   t.is(lone.raft.term, 1);
   for (const from of ['b', 'c']) lone.hear({ type: 'preVoteReply', from, term: 1, granted: false, ...hint });
@@ -195,14 +195,14 @@ test('told to take over it does not vote for itself before the others have said 
 });
 
 test('of two processes that run from one disk, what the earlier acknowledges does not count', (t) => {
-  const lone = new Lone({ hasLives: true }).lead();
+  const lone = new Lone({ hasIncarnations: true }).lead();
   const index = lone.log.length;
   const term = lone.raft.term;
-  lone.hear({ type: 'heartbeatReply', life: 2, term });
+  lone.hear({ type: 'heartbeatReply', incarnation: 2, term });
   const acknowledgement = { type: 'appendReply', term, rejected: false, index, hintIndex: 0, hintTerm: 0 } as const;
-  lone.hear({ ...acknowledgement, life: 1 });
+  lone.hear({ ...acknowledgement, incarnation: 1 });
   t.is(lone.raft.commit, 0);
-  lone.hear({ ...acknowledgement, life: 2 });
+  lone.hear({ ...acknowledgement, incarnation: 2 });
   t.is(lone.raft.commit, index);
 });
 
@@ -224,7 +224,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   // `b` forgets that, and hears of `a` alone, which still leads.
   cluster.crash('b');
   b.disk = copy;
-  b.disk.debt = unknownDebt;
+  b.disk.requiredLogEnd = unknownLogEnd;
   cluster.deliverOnly(({ from, to }) => from !== 'c' && to !== 'c').restart('b');
   cluster.tick(5);
   cluster.propose('a', 'x');
@@ -235,8 +235,8 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   t.is(cluster.raft('c').role, 'leader');
 });
 
-test('the record of a leader about itself raises no doubts when it comes back to that leader', (t) => {
-  const lone = new Lone({ log: [1, 1], hasLives: true });
+test('the record of a leader about itself starts no recovery when it comes back to that leader', (t) => {
+  const lone = new Lone({ log: [1, 1], hasIncarnations: true });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
   // Elected, and nothing of its own term is on its disk yet.
@@ -246,10 +246,10 @@ test('the record of a leader about itself raises no doubts when it comes back to
   const [pasts] = lone.sent.flatMap((each) => (each.type === 'heartbeat' ? [each.pasts] : []));
   t.truthy(pasts?.find(({ id }) => id === 'a'));
   lone.hear({ type: 'preVoteReply', term: 3, granted: false, ...hint, pasts });
-  t.false(lone.raft.isDoubtful);
+  t.false(lone.raft.isRecovering);
 });
 
-test('a member that votes alone does not doubt itself after a restart, whatever a learner remembers of it', (t) => {
+test('a member that votes alone starts no recovery after a restart, whatever a learner remembers of it', (t) => {
   const cluster = new Cluster(['a'], {}, 1, true);
   cluster.add('b');
   cluster.elect('a').change('a', [{ type: 'addLearner', id: 'b' }]);
@@ -276,7 +276,7 @@ function withReplacedMember(others: readonly string[], areCopies: boolean): Clus
   for (const id of ['a', 'b', ...others]) cluster.crash(id);
   b.disk = copy;
   [b.machine, b.durableMachine] = [machine, machine];
-  for (const id of areCopies ? ['b', ...others] : ['b']) cluster.member(id).disk.debt = unknownDebt;
+  for (const id of areCopies ? ['b', ...others] : ['b']) cluster.member(id).disk.requiredLogEnd = unknownLogEnd;
   cluster.restart('b').tick(50);
   for (const id of others) cluster.restart(id);
   return cluster;
@@ -287,7 +287,7 @@ test('a copy from before others were replaced is filled up by members that it do
     const cluster = withReplacedMember(['c', 'd'], areCopies);
     cluster.tickUntil(() => cluster.values('b').length === 1);
     t.deepEqual(cluster.values('b'), ['after']);
-    cluster.tickUntil(() => cluster.raft('b').debt === undefined);
+    cluster.tickUntil(() => cluster.raft('b').requiredLogEnd === undefined);
   }
 });
 

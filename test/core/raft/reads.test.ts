@@ -163,7 +163,7 @@ test('6.4 a follower asks the leader, once for all reads of a turn, and gets the
   for (const { result } of reads) t.deepEqual(result, { ok: true, index: cluster.raft('a').commit });
 });
 
-test('an answer to a read of an earlier life answers nobody', (t) => {
+test('an answer to a read of an earlier incarnation answers nobody', (t) => {
   const cluster = three();
   cluster.deliverOnly(({ type }) => type !== 'readIndexReply');
   cluster.read('b', 'old');

@@ -282,7 +282,7 @@ test('forwarded proposals without an answer are bounded', (t) => {
   t.like(cluster.propose('b', 'v'), { ok: false, code: 'overloaded', leader: 'a' });
 });
 
-test('an answer to a proposal of an earlier life is nobody’s', (t) => {
+test('an answer to a proposal of an earlier incarnation is nobody’s', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.deliverOnly(({ type }) => type !== 'proposeReply');
   cluster.propose('b', 'x');

@@ -4,7 +4,7 @@ import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileS
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
-import { unknownDebt } from '../../../node/raft/index.js';
+import { unknownLogEnd } from '../../../node/raft/index.js';
 import { inspectDirectory, lockDirectory, openStorage, type Storage } from '../../../node/storage/index.js';
 import { modelSchema, raftSchema } from '../../../node/storage/schema.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -60,17 +60,17 @@ test('a copy of a member directory is noticed when it is opened, once, and nobod
   first.close();
   const copy = join(temporaryDirectory('copy'), 'data');
   cpSync(directory, copy, { recursive: true });
-  for (const [opened, debt] of [
+  for (const [opened, requiredLogEnd] of [
     [directory, null],
-    [copy, unknownDebt],
+    [copy, unknownLogEnd],
   ] as const) {
     const storage = open(opened);
-    t.deepEqual(storage.raft.debt(), debt);
-    storage.raft.persist({ debt: null });
+    t.deepEqual(storage.raft.requiredLogEnd(), requiredLogEnd);
+    storage.raft.persist({ requiredLogEnd: null });
     storage.close();
   }
   const again = open(copy);
-  t.is(again.raft.debt(), null);
+  t.is(again.raft.requiredLogEnd(), null);
   again.close();
 });
 

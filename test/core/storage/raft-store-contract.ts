@@ -1,7 +1,7 @@
 /** The contract of every store of the log, run against SQLite and against memory. */
 import type { TestFn } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
-import { unknownDebt } from '../../../node/raft/data-loss.js';
+import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import { InvariantViolation } from '../../../node/raft/invariant.js';
 import type { Entry, HardState } from '../../../node/raft/types.js';
 import type { CompactionPoint, PersistBatch, RaftStore } from '../../../node/storage/types.js';
@@ -211,18 +211,20 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
       store.dropDamagedFrom(7);
       t.is(store.lastIndex(), 6);
       const found = setting.reopen();
-      t.deepEqual([found.lastIndex(), found.debt(), found.damagedEntries()], [6, { index: 9, term: 3 }, []]);
+      t.deepEqual([found.lastIndex(), found.requiredLogEnd(), found.damagedEntries()], [6, { index: 9, term: 3 }, []]);
       t.deepEqual(found.hardState(), hardState(3, 'n2', 5), 'the vote is kept');
       found.dropDamagedFrom(6);
-      t.deepEqual(setting.reopen().debt(), { index: 9, term: 3 }, 'to lose more owes no less');
+      t.deepEqual(setting.reopen().requiredLogEnd(), { index: 9, term: 3 }, 'to lose more owes no less');
     },
   );
 
-  test(title('a doubtful member that drops damaged entries stays doubtful'), (t) => {
+  test(title('a recovering member that drops damaged entries stays recovering'), (t) => {
     const setting = makeSetting();
-    setting.store().persist({ entries: entriesFrom(1, 9, 1), hardState: hardState(3, 'n2', 5), debt: unknownDebt });
+    setting
+      .store()
+      .persist({ entries: entriesFrom(1, 9, 1), hardState: hardState(3, 'n2', 5), requiredLogEnd: unknownLogEnd });
     setting.store().dropDamagedFrom(7);
-    t.deepEqual(setting.reopen().debt(), unknownDebt);
+    t.deepEqual(setting.reopen().requiredLogEnd(), unknownLogEnd);
   });
 
   test(title('the directory belongs to one controller of one cluster, for ever'), (t) => {

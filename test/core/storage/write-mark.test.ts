@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { unknownDebt } from '../../../node/raft/index.js';
+import { unknownLogEnd } from '../../../node/raft/index.js';
 import { writeMarkNames } from '../../../node/storage/directory/write-mark.js';
 import { inspectDirectory, openStorage, type Storage } from '../../../node/storage/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -39,11 +39,11 @@ async function member(): Promise<{ readonly directory: string; readonly storage:
   return { directory, storage };
 }
 
-function debtAtNextStart(directory: string) {
+function requiredLogEndAtNextStart(directory: string) {
   const storage = open(directory);
-  const debt = storage.raft.debt();
+  const requiredLogEnd = storage.raft.requiredLogEnd();
   storage.close();
-  return debt;
+  return requiredLogEnd;
 }
 
 const ways: Readonly<Record<string, (directory: string, older: Files) => void>> = {
@@ -67,7 +67,7 @@ for (const [way, putBack] of Object.entries(ways))
     t.false(inspectDirectory(directory).raft.isCopy);
     putBack(directory, older);
     t.true(inspectDirectory(directory).raft.isCopy, 'an offline recovery must know it too');
-    t.deepEqual(debtAtNextStart(directory), unknownDebt);
+    t.deepEqual(requiredLogEndAtNextStart(directory), unknownLogEnd);
     t.is(writeMarkNames(directory).length, 1);
   });
 
@@ -77,7 +77,7 @@ test('a copy that was made while the member ran is noticed, without a restart in
   write(storage, 5);
   storage.close();
   overwrite(directory, older);
-  t.deepEqual(debtAtNextStart(directory), unknownDebt);
+  t.deepEqual(requiredLogEndAtNextStart(directory), unknownLogEnd);
 });
 
 test('a restart raises no doubt, not even after a crash that lost the renaming of the mark', async (t) => {
@@ -88,5 +88,5 @@ test('a restart raises no doubt, not even after a crash that lost the renaming o
   const [after = ''] = writeMarkNames(directory);
   t.not(after, before);
   renameSync(join(directory, after), join(directory, before));
-  t.deepEqual([debtAtNextStart(directory), debtAtNextStart(directory)], [null, null]);
+  t.deepEqual([requiredLogEndAtNextStart(directory), requiredLogEndAtNextStart(directory)], [null, null]);
 });

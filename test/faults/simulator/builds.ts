@@ -9,7 +9,8 @@ import { pathToFileURL } from 'node:url';
 import { decodeRaftMessage, encodeRaftMessage, type RaftWireMessage } from '../../../messaging/raft-codec.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
-import type { Message } from '../../../node/raft/types.js';
+import type { Message, RequiredLogEnd } from '../../../node/raft/types.js';
+import type { PersistBatch, RaftStore } from '../../../node/storage/types.js';
 import type { Plan } from './plan.js';
 
 export interface Build {
@@ -55,20 +56,31 @@ async function load(dist: string): Promise<Build> {
   return Object.assign({}, ...parts, { name: 'older' });
 }
 
-/** A message as it arrives: in the older build's form where one end is of that build. `life`: of the process that sends it. */
-export function carried(message: Message, sender: Build, receiver: Build, life: number): Message {
+/** A message as it arrives: in the older build's form where one end is of that build. `incarnation`: of the process that sends it. */
+export function carried(message: Message, sender: Build, receiver: Build, incarnation: number): Message {
   if (sender === receiver && sender === thisBuild) return message;
   const bytes = sender.encodeRaftMessage({
     protocol: { min: 1, max: 1 },
     clusterId: 'simulated',
-    incarnation: life,
+    incarnation: incarnation,
     logTimeline: null,
     message: message as RaftWireMessage,
   });
   const decoded = receiver.decodeRaftMessage(bytes, message.from, message.to, { min: 1, max: 1 });
   if (decoded === 'undecodable' || !('message' in decoded))
     throw new Error(`${message.type} of the ${sender.name} build is not understood`);
-  return { ...decoded.message, ...(receiver === thisBuild ? { life } : {}) } as Message;
+  return { ...decoded.message, ...(receiver === thisBuild ? { incarnation } : {}) } as Message;
+}
+
+/** Release 0.2.0 uses the stored name of the required log end, `debt`, in the interface of the store too. */
+export function addOlderNames(store: RaftStore): void {
+  if ('debt' in store) return;
+  const persist = store.persist.bind(store);
+  Object.assign(store, {
+    debt: () => store.requiredLogEnd(),
+    persist: (batch: PersistBatch & { debt?: RequiredLogEnd | null }) =>
+      persist(batch.debt === undefined ? batch : { ...batch, requiredLogEnd: batch.debt }),
+  });
 }
 
 /** Faults that only this build survives: the older one is told in its documentation to avoid them. */

@@ -36,7 +36,7 @@ export interface Watched {
   readonly term: Term;
   readonly leader: NodeId | undefined;
   readonly commit: Index;
-  readonly isDoubtful: boolean;
+  readonly isRecovering: boolean;
   status(): RaftStatus;
 }
 
@@ -53,9 +53,9 @@ export interface Remembered {
   configurations: Configuration[];
   /** The disk was compared with the committed entries up to here. */
   verified: Index;
-  /** The last entry that the member reported as applied in this life. */
+  /** The last entry that the member reported as applied in this incarnation. */
   told: Index;
-  /** Pre-votes that were delivered to it in this life, by the term they are for. */
+  /** Pre-votes that were delivered to it in this incarnation, by the term they are for. */
   readonly preVotes: Map<Term, Set<NodeId>>;
   /** The term of the last leader that told it to campaign. It may do so later, once it can. */
   toldToCampaignIn: Term | undefined;
@@ -66,8 +66,8 @@ export interface Remembered {
   /** Since which tick it has been handing leadership over. */
   transferSince: number | undefined;
   readonly heardAt: Map<NodeId, number>;
-  /** The newest life of each that it has heard, or heard of: an earlier one is not listened to. */
-  readonly lives: Map<NodeId, number>;
+  /** The newest incarnation of each that it has heard, or heard of: an earlier one is not listened to. */
+  readonly incarnations: Map<NodeId, number>;
 }
 
 interface Committed {
@@ -176,7 +176,7 @@ export class Checker {
       leaderHeardAt: Number.NEGATIVE_INFINITY,
       leaderSince: 0,
       heardAt: new Map(),
-      lives: new Map(disk.pasts.map((past) => [directoryOf(past.id, past.generation), past.life])),
+      incarnations: new Map(disk.pasts.map((past) => [directoryOf(past.id, past.generation), past.life])),
     });
   }
 
@@ -202,8 +202,8 @@ export class Checker {
     const { id, role, term } = member;
     if (term < record.term) this.violate('term falls', `${id} went from term ${record.term} to ${term}`);
     if (term > this.#termMax) {
-      // A doubtful member enters a new term to ask for the ends of the others' logs.
-      if (role !== 'candidate' && role !== 'leader' && !member.isDoubtful)
+      // A recovering member enters a new term to ask for the ends of the others' logs.
+      if (role !== 'candidate' && role !== 'leader' && !member.isRecovering)
         this.violate('term from nowhere', `${id} is in term ${term}, which nobody has begun`);
       this.#termMax = term;
     }
@@ -310,7 +310,7 @@ export class Checker {
     const holds = (voter: NodeId): boolean => {
       const disk = this.records.get(voter)?.disk;
       // The member lost this entry and owes it: see storage.md.
-      const isOwed = disk !== undefined && disk.lastIndex < index && (disk.debt?.index ?? 0) >= index;
+      const isOwed = disk !== undefined && disk.lastIndex < index && (disk.requiredLogEnd?.index ?? 0) >= index;
       return (
         isOwed ||
         disk?.isSetBack ||
@@ -501,7 +501,7 @@ export class Checker {
   #checkTransfer({ id, disk }: Remembered, to: NodeId): void {
     count(this.#coverage, 'transfer: told to campaign');
     const target = this.records.get(to)?.disk;
-    if (target === undefined || target.logLost || target.debt !== null || target.isSetBack) return;
+    if (target === undefined || target.logLost || target.requiredLogEnd !== null || target.isSetBack) return;
     // The target follows a later leader, which may have replaced entries, and ignores this message.
     if (target.hardState.term > disk.hardState.term) return;
     for (let index = target.lastIndex + 1; index <= disk.lastIndex; index += 1) {
@@ -547,7 +547,7 @@ export class Checker {
     if (record === undefined) return;
     if ((message.toGeneration ?? 0) !== record.generation) return;
     const sender = directoryOf(message.from, message.generation);
-    noteLives(record, message);
+    noteIncarnations(record, message);
     switch (message.type) {
       case 'preVoteReply':
         if (!message.granted) return;
@@ -567,13 +567,17 @@ export class Checker {
 
   /** Called after `delivered`: notes that the member has just heard its leader. */
   followed(member: Watched, message: Message): void {
-    const { type, from, term, life = 0, generation = 0, toGeneration = 0 } = message;
+    const { type, from, term, incarnation = 0, generation = 0, toGeneration = 0 } = message;
     if (type !== 'append' && type !== 'heartbeat' && type !== 'snapshot') return;
     const record = this.records.get(member.directory);
     if (record === undefined || member.leader !== from || member.term !== term) return;
-    if (toGeneration !== record.generation || life < (record.lives.get(directoryOf(from, generation)) ?? 0)) return;
+    if (
+      toGeneration !== record.generation ||
+      incarnation < (record.incarnations.get(directoryOf(from, generation)) ?? 0)
+    )
+      return;
     // The member may have heard of a later generation, and does not listen to this one then.
-    if (record.lives.has(directoryOf(from, generation + 1))) return;
+    if (record.incarnations.has(directoryOf(from, generation + 1))) return;
     // Whom the core knows to be removed it does not listen to, also where that snapshot is not on the disk yet.
     if (!isRemovedBy(member.status().configuration, { id: from, generation })) record.leaderHeardAt = record.ticks;
   }
@@ -833,16 +837,16 @@ export class Checker {
   }
 }
 
-function noteLives({ lives }: Remembered, message: Message): void {
-  const { life = 0 } = message;
+function noteIncarnations({ incarnations }: Remembered, message: Message): void {
+  const { incarnation = 0 } = message;
   const from = directoryOf(message.from, message.generation);
-  const known = (id: NodeId): number => lives.get(id) ?? 0;
-  if (life < known(from)) return;
-  lives.set(from, life);
+  const known = (id: NodeId): number => incarnations.get(id) ?? 0;
+  if (incarnation < known(from)) return;
+  incarnations.set(from, incarnation);
   const pasts = 'pasts' in message ? (message.pasts ?? []) : [];
   for (const past of pasts) {
     const directory = directoryOf(past.id, past.generation);
-    lives.set(directory, Math.max(past.life, known(directory)));
+    incarnations.set(directory, Math.max(past.life, known(directory)));
   }
 }
 

@@ -139,19 +139,19 @@ export class Client {
       });
     };
     queue.schedule(this.#random.next() * 3, () => {
-      const { life } = target;
-      if (life === undefined) return answer(undefined);
-      target.inLife(life.number, () => this.#arrive(target, request, answer));
+      const { incarnation } = target;
+      if (incarnation === undefined) return answer(undefined);
+      target.inProcess(incarnation.number, () => this.#arrive(target, request, answer));
     });
   }
 
   #arrive(target: SimulatedController, request: Request, settle: (answer: Answer | undefined) => void): void {
-    const { life } = target;
-    if (life === undefined) return;
-    const { member } = life;
+    const { incarnation } = target;
+    if (incarnation === undefined) return;
+    const { member } = incarnation;
     const { input, key, requestId } = request;
     const { log } = target;
-    const isAlive = (): boolean => target.life === life;
+    const isAlive = (): boolean => target.incarnation === incarnation;
     const answer = (output: EntityOutput | undefined): void => {
       if (output === undefined) return settle(undefined);
       const row = input.type === 'get' ? undefined : target.disk.model.outcomeOf(requestId);

@@ -1,5 +1,5 @@
 /**
- * One controller of the simulated world: a disk, and lives of the production `Member` on it, one after the other, each with
+ * One controller of the simulated world: a disk, and incarnations of the production `Member` on it, one after the other, each with
  * its own clock, transport and storage. It starts by the production's table, as a real controller does.
  */
 import { encode } from '@msgpack/msgpack';
@@ -14,15 +14,15 @@ import { examineForRecovery } from '../../../node/member/start/recover-directory
 import { createTimelineUnasked } from '../../../node/member/start/timeline.js';
 import type { PeerVerb, Transport } from '../../../node/member/transport/index.js';
 import { otherLogOf } from '../../../node/member/transport/other-log.js';
-import { unknownDebt } from '../../../node/raft/data-loss.js';
+import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import type { Message, NodeId, Role, Term } from '../../../node/raft/types.js';
 import type { OperationService } from '../../../node/server/operations/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { LostPast } from '../../../node/server/watch/lost-past.js';
-import { doubtCopy, dropDamagedTail } from '../../../node/storage/log/lost-past.js';
+import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log/lost-past.js';
 import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
 import { type Random, seededRandom } from '../../support/random.js';
-import { type Build, carried, olderBuild, thisBuild } from './builds.js';
+import { addOlderNames, type Build, carried, olderBuild, thisBuild } from './builds.js';
 import { directoryOf, type Watched } from './checker.js';
 import { PowerLoss, SimulatedDisk, SimulatedStorage } from './disk.js';
 import type { Log } from './logs.js';
@@ -55,7 +55,7 @@ interface Process {
 }
 
 /** The member of a process. The member may end before the process, and another one may take its place: recovery begins a new log. */
-interface Life {
+interface Incarnation {
   readonly number: number;
   readonly member: Member;
   readonly watched: Watched;
@@ -77,7 +77,7 @@ export class SimulatedController {
   readonly #random: Random;
   standing: Standing = 'blank';
   knowsRemoved = false;
-  life: Life | undefined;
+  incarnation: Incarnation | undefined;
   #process: Process | undefined;
   /** The build of the present or last process. */
   build = thisBuild;
@@ -88,7 +88,7 @@ export class SimulatedController {
   /** Blank, and there: an operation may make it a member. */
   #awaitsJoining = false;
   /** Counts the processes of this controller, so that the work of one does not reach the next. */
-  #lives = 0;
+  #starts = 0;
   #paused = false;
   readonly #deferred: (() => void)[] = [];
   #clockRate = 1;
@@ -126,7 +126,7 @@ export class SimulatedController {
   }
 
   get isRunning(): boolean {
-    return this.life !== undefined;
+    return this.incarnation !== undefined;
   }
 
   /** Whether the controller has a process, with or without a member. */
@@ -164,18 +164,18 @@ export class SimulatedController {
   }
 
   get member(): Member | undefined {
-    return this.life?.member;
+    return this.incarnation?.member;
   }
 
   get role(): Role | undefined {
-    return this.life?.member.core.role;
+    return this.incarnation?.member.core.role;
   }
 
   get term(): Term {
-    return this.life?.member.core.term ?? 0;
+    return this.incarnation?.member.core.term ?? 0;
   }
 
-  // ----------------------------------------------------------------------------------------------------------- its lives
+  // ----------------------------------------------------------------------------------------------------------- its incarnations
 
   /** Told by the workflow which cluster it joins. */
   prepare(log: Log): void {
@@ -241,8 +241,8 @@ export class SimulatedController {
 
   /** A process, which has no member yet. */
   #begin(): Process {
-    this.#lives += 1;
-    const number = this.#lives;
+    this.#starts += 1;
+    const number = this.#starts;
     const world = this.#world;
     this.build = this.#drawBuild();
     const storage = new SimulatedStorage(this.id, this.disk, world.snapshots, {
@@ -267,7 +267,7 @@ export class SimulatedController {
     const transport: Transport = {
       send: (message) => this.#send(message),
       receive: (handler) => {
-        if (this.life !== undefined) this.life.receive = handler;
+        if (this.incarnation !== undefined) this.incarnation.receive = handler;
       },
       request: (to, verb, body, timeoutMs) => this.#request(to, verb, body, timeoutMs),
       answer: () => undefined,
@@ -276,7 +276,7 @@ export class SimulatedController {
       now: () => this.#monotonicMs + this.clockOffsetMs + 1_000_000,
       monotonicMs: () => this.#monotonicMs,
       after: (delayMs, call) => {
-        const scheduled = world.queue.schedule(delayMs / this.clockRate, () => this.inLife(number, call));
+        const scheduled = world.queue.schedule(delayMs / this.clockRate, () => this.inProcess(number, call));
         return () => {
           scheduled.run = undefined;
         };
@@ -317,6 +317,7 @@ export class SimulatedController {
     if (process === undefined) return;
     const { number, storage, transport, clock } = process;
     if (world.plan.backgroundSyncs === true) Object.assign(storage.raft, { background: this.#backgroundOf(storage) });
+    if (this.build === olderBuild) addOlderNames(storage.raft);
     let member: Member;
     try {
       member = new this.build.Member({
@@ -342,7 +343,7 @@ export class SimulatedController {
           applied: (entries) => this.#applied(number, entries),
           leadership: ({ role }) => {
             this.office?.changed();
-            if (this.life?.number === number) this.life.operations?.setLeading(role === 'leader');
+            if (this.incarnation?.number === number) this.incarnation.operations?.setLeading(role === 'leader');
           },
           removed: () => this.#onRemoved(),
           snapshotInstalled: () => undefined,
@@ -371,21 +372,27 @@ export class SimulatedController {
       get commit() {
         return core.commit;
       },
-      get isDoubtful() {
-        return core.isDoubtful;
+      get isRecovering() {
+        return core.isRecovering;
       },
       status: () => core.status(),
     };
     member.setPriorities(world.priorities);
-    this.life = { number, member, watched, receive: undefined, operations: undefined };
+    this.incarnation = { number, member, watched, receive: undefined, operations: undefined };
     if (world.hasOperations && process.office !== undefined) {
       this.#watchChanges(member, watched);
       const { server, office } = process;
-      this.life.operations = operationServiceOf(world, this, member, { storage, transport, clock, server, office });
+      this.incarnation.operations = operationServiceOf(world, this, member, {
+        storage,
+        transport,
+        clock,
+        server,
+        office,
+      });
     }
     this.standing = 'running';
     this.log.checker.started(this.disk, watched);
-    process.lostPast.watchDebt(member);
+    process.lostPast.watchLostEntries(member);
     member.start();
   }
 
@@ -435,9 +442,9 @@ export class SimulatedController {
   /** Ends the process at once. A kill keeps written data; a loss of power keeps only synced data. */
   crash(how: 'kill' | 'power'): void {
     if (this.#process === undefined) return;
-    this.life = undefined;
+    this.incarnation = undefined;
     this.#process = undefined;
-    this.#lives += 1;
+    this.#starts += 1;
     this.standing = 'down';
     this.#paused = false;
     this.#deferred.length = 0;
@@ -454,7 +461,7 @@ export class SimulatedController {
   comeBack(): void {
     this.#joins = this.#world.log;
     this.disk.identity = this.#identity();
-    this.disk.debt = unknownDebt;
+    this.disk.requiredLogEnd = unknownLogEnd;
     this.#world.restartLater(this, 0);
   }
 
@@ -480,7 +487,8 @@ export class SimulatedController {
     if (process === undefined) return false;
     try {
       if (dropDamagedTail(process.storage)) this.#world.cover('disk: damaged end of a log dropped');
-      if (this.disk.isCopy && doubtCopy(process.storage)) this.#world.cover('past: a copied directory is doubted');
+      if (this.disk.isCopy && markCopyAsRecovering(process.storage))
+        this.#world.cover('past: a copied directory is doubted');
       this.disk.isCopy = false;
       return true;
     } catch (error) {
@@ -496,7 +504,7 @@ export class SimulatedController {
     const process = this.#process;
     if (process === undefined) return;
     this.endMember('damaged');
-    this.#world.soon(() => this.inLife(process.number, () => this.#liveWithDamage(process, error)));
+    this.#world.soon(() => this.inProcess(process.number, () => this.#liveWithDamage(process, error)));
   }
 
   #liveWithDamage({ lostPast, storage }: Process, error: QuorateError): void {
@@ -520,16 +528,16 @@ export class SimulatedController {
   /** Stops serving and writing; the process stays. */
   endMember(standing: Standing): void {
     this.standing = standing;
-    const { life } = this;
-    this.life = undefined;
-    life?.operations?.stop();
-    life?.member.stop();
+    const { incarnation } = this;
+    this.incarnation = undefined;
+    incarnation?.operations?.stop();
+    incarnation?.member.stop();
   }
 
   /** A member begins on whatever its storage holds now. */
   beginMember(isAlone: boolean): void {
     this.#live();
-    if (isAlone) this.life?.member.campaign();
+    if (isAlone) this.incarnation?.member.campaign();
   }
 
   /** The controller hears of the log that a recovery began. Its own data stays on its disk. */
@@ -574,12 +582,15 @@ export class SimulatedController {
   }
 
   #failed(number: number, error: unknown): void {
-    if (this.life?.number !== number || error instanceof PowerLoss) return;
+    if (this.incarnation?.number !== number || error instanceof PowerLoss) return;
     if (error instanceof QuorateError && error.code === 'damaged') return this.#meetDamage(error);
     if (error instanceof QuorateError && error.code === 'id-in-use') {
       if (this.#isOnlyOutlivedByOtherGeneration())
-        this.#world.violate('old directory', `${this.directory} gives way to a life of another directory with its id`);
-      this.#world.cover('past: gives way to a later life');
+        this.#world.violate(
+          'old directory',
+          `${this.directory} gives way to an incarnation of another directory with its id`,
+        );
+      this.#world.cover('past: gives way to a later incarnation');
       this.crash('kill');
       return this.#world.restartLater(this, this.#random.between(1, 50));
     }
@@ -596,7 +607,7 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
-  /** Without a disk that went back, no earlier process of this directory can have had a later life. */
+  /** Without a disk that went back, no earlier process of this directory can have had a later incarnation. */
   #isOnlyOutlivedByOtherGeneration(): boolean {
     const losesPast = this.#world.plan.actions.some(({ type }) => type === 'set back' || type === 'empty disk');
     return !losesPast && this.#world.allWithId(this.id).length > 1;
@@ -612,7 +623,7 @@ export class SimulatedController {
   }
 
   #applied(number: number, entries: readonly AppliedEntry[]): void {
-    if (this.life?.number === number) this.log.checker.applied(this.life.watched, entries);
+    if (this.incarnation?.number === number) this.log.checker.applied(this.incarnation.watched, entries);
   }
 
   #identity(): Identity {
@@ -622,9 +633,9 @@ export class SimulatedController {
   // ----------------------------------------------------------------------------------------------------------- time, turns
 
   /** Calls if that process still lives; a paused one does it when it goes on. */
-  inLife(number: number, call: () => void): void {
+  inProcess(number: number, call: () => void): void {
     if (this.#process?.number !== number) return;
-    if (this.#paused) this.#deferred.push(() => this.inLife(number, call));
+    if (this.#paused) this.#deferred.push(() => this.inProcess(number, call));
     else {
       this.#world.active = this;
       call();
@@ -632,8 +643,8 @@ export class SimulatedController {
   }
 
   #later(delayMs: number, call: () => void): void {
-    const number = this.#lives;
-    this.#world.queue.schedule(delayMs, () => this.inLife(number, call));
+    const number = this.#starts;
+    this.#world.queue.schedule(delayMs, () => this.inProcess(number, call));
   }
 
   #tick(number: number, intervalMs: number, call: () => void): () => void {
@@ -645,7 +656,7 @@ export class SimulatedController {
       if (this.#paused) return;
       this.#world.active = this;
       call();
-      if (this.life?.number === number) this.log.checker.ticked(this.life.watched);
+      if (this.incarnation?.number === number) this.log.checker.ticked(this.incarnation.watched);
     };
     this.#world.queue.schedule((this.#random.next() * intervalMs) / this.clockRate, next);
     return () => {
@@ -656,8 +667,8 @@ export class SimulatedController {
   #turn(number: number, call: () => void): void {
     const { plan } = this.#world;
     if (plan.lateTurns > 0 && this.#random.chance(plan.lateTurns))
-      this.#world.queue.schedule(2 * this.#random.next(), () => this.inLife(number, call));
-    else this.#world.soon(() => this.inLife(number, call));
+      this.#world.queue.schedule(2 * this.#random.next(), () => this.inProcess(number, call));
+    else this.#world.soon(() => this.inProcess(number, call));
   }
 
   /** Mostly the disk is done at once; sometimes much happens before. */
@@ -665,13 +676,13 @@ export class SimulatedController {
     const stalledMs = this.stalledUntil - this.#world.queue.now;
     if (stalledMs > 0) {
       this.#world.cover('disk: stalled');
-      this.#world.queue.schedule(stalledMs, () => this.inLife(number, call));
+      this.#world.queue.schedule(stalledMs, () => this.inProcess(number, call));
       return;
     }
     if (this.slowDisk > 0 && this.#random.chance(this.slowDisk)) {
       this.#world.cover('disk: slow');
       this.#world.queue.schedule((this.#random.chance(0.15) ? 90 : 12) * this.#random.next(), () =>
-        this.inLife(number, call),
+        this.inProcess(number, call),
       );
     } else if (this.#process?.number === number) call();
   }
@@ -681,15 +692,15 @@ export class SimulatedController {
   #send(message: Message): void {
     const world = this.#world;
     if (!this.isAlive) return;
-    if (this.life !== undefined) this.log.checker.sent(this.life.watched, message);
+    if (this.incarnation !== undefined) this.log.checker.sent(this.incarnation.watched, message);
     if (this.isLeftBehind && message.type !== 'removed')
       world.violate('left behind', `${this.id} knows that recovery left its log behind, and sends ${message.type}`);
     world.trace?.(() => `${this.directory} -> ${message.to}  ${describeMessage(message)}`);
     const { logTimeline, build } = this;
-    const life = olderBuild === undefined ? 0 : (this.#process?.storage.raft.incarnation() ?? 0);
+    const incarnation = olderBuild === undefined ? 0 : (this.#process?.storage.raft.incarnation() ?? 0);
     for (const target of world.allWithId(message.to))
       world.network.carry(this.place, target.place, message.type, () =>
-        target.#receive(carried(message, build, target.build, life), logTimeline),
+        target.#receive(carried(message, build, target.build, incarnation), logTimeline),
       );
   }
 
@@ -697,7 +708,7 @@ export class SimulatedController {
     const process = this.#process;
     // A controller without a cluster hears nothing of Raft.
     if (process === undefined || this.disk.identity === null) return;
-    this.inLife(process.number, () => {
+    this.inProcess(process.number, () => {
       const relation = otherLogOf(this.logTimeline, theirs);
       if (relation !== undefined && theirs !== null) {
         this.#world.cover(`recovery: heard from a log that is ${relation === 'conflict' ? 'in conflict' : relation}`);
@@ -707,20 +718,20 @@ export class SimulatedController {
   }
 
   #hear(message: Message): void {
-    const { life } = this;
-    if (life === undefined) return;
+    const { incarnation } = this;
+    if (incarnation === undefined) return;
     const { checker } = this.log;
     this.#world.trace?.(() => `${this.directory} <- ${message.from}  ${describeMessage(message)}`);
     if ((message.toGeneration ?? 0) > this.generation)
       this.#world.cover('rejoin: the old directory hears messages for the new one');
     if ((message.generation ?? 0) < (this.#world.byId.get(message.from)?.generation ?? 0))
       this.#world.cover('rejoin: the old directory is heard');
-    const heldOff = checker.isHeldOff(life.watched, message);
-    const { term } = life.watched;
-    checker.delivered(life.watched, message);
-    life.receive?.(message);
-    checker.followed(life.watched, message);
-    if (heldOff && life.watched.term > term)
+    const heldOff = checker.isHeldOff(incarnation.watched, message);
+    const { term } = incarnation.watched;
+    checker.delivered(incarnation.watched, message);
+    incarnation.receive?.(message);
+    checker.followed(incarnation.watched, message);
+    if (heldOff && incarnation.watched.term > term)
       checker.violate(
         'stickiness',
         `${this.id} let ${message.from} raise its term to ${message.term} although it had just heard of its leader`,
@@ -737,7 +748,7 @@ export class SimulatedController {
 
   #hearStatus(status: NodeStatus): void {
     const process = this.#process;
-    if (process !== undefined) this.inLife(process.number, () => process.office?.hear(status));
+    if (process !== undefined) this.inProcess(process.number, () => process.office?.hear(status));
   }
 
   /** The statuses of the reachable controllers that arrive in time. */
@@ -757,13 +768,13 @@ export class SimulatedController {
 
   #request(to: string, verb: PeerVerb, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const world = this.#world;
-    const number = this.#lives;
+    const number = this.#starts;
     world.cover(`peer: ${verb}`);
     if (verb === 'snapshot.describe') world.onFetch?.(this);
     return new Promise((resolve, reject) => {
       let settled = false;
       const settle = (answer: Uint8Array | QuorateError): void =>
-        this.inLife(number, () => {
+        this.inProcess(number, () => {
           if (settled) return;
           settled = true;
           timer.run = undefined;
@@ -789,7 +800,7 @@ export class SimulatedController {
     }
     // Requests name no generation. Production ends an old directory that knows of its removal and hears its successor.
     if (this.knowsRemoved && world.byId.get(this.id) !== this) return;
-    this.inLife(process.number, () => {
+    this.inProcess(process.number, () => {
       this.#answerPeer(process, from.id, verb, body).then(carry, (error: unknown) =>
         carry(error instanceof QuorateError ? error : new QuorateError('internal', String(error))),
       );
@@ -836,7 +847,7 @@ export class SimulatedController {
         this.#takeInvitation();
         return encode(this.#probe());
       case 'member.return':
-        this.disk.debt = unknownDebt;
+        this.disk.requiredLogEnd = unknownLogEnd;
         this.#takeInvitation();
         return encode(this.#membership());
       case 'candidate.release':

@@ -85,7 +85,7 @@ export const sections: readonly Section[] = [
     expected: [
       ...['a disk goes back, by its files', 'a disk goes back, by its blocks', 'a disk is emptied'],
       ...['the first of two from one disk comes back', 'a copied directory is doubted'],
-      ...['owes what nobody can name', 'was told what it owes', 'gives way to a later life'],
+      ...['owes what nobody can name', 'was told what it owes', 'gives way to a later incarnation'],
     ].map((each) => `past: ${each}`),
   },
   {

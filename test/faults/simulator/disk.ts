@@ -1,6 +1,6 @@
 /**
  * A disk that forgets, tears, fills up, fails and rots, and the storage that a member keeps on it. `SimulatedDisk` outlives
- * a process; `SimulatedStorage` belongs to one life of a member. The promises are those of `node/storage`:
+ * a process; `SimulatedStorage` belongs to one incarnation of a member. The promises are those of `node/storage`:
  * - the log, term and vote are on disk when `persist` returns; a commit index alone goes with the next write;
  * - the model is in a write-ahead log that is synced by `makeDurable` only: a loss of power takes its last transactions;
  * - an install exchanges model and log at once, or not at all.
@@ -16,18 +16,18 @@ import {
   metaAfterRestore,
   recordBuckets,
 } from '../../../node/model/index.js';
-import { unknownDebt } from '../../../node/raft/data-loss.js';
+import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import { invariant } from '../../../node/raft/invariant.js';
-import type { Entry, HardState, Index, KnownPast, LogDebt, NodeId, Term } from '../../../node/raft/types.js';
+import type { Entry, HardState, Index, KnownPast, NodeId, RequiredLogEnd, Term } from '../../../node/raft/types.js';
 import type { DirectoryFacts } from '../../../node/storage/directory/inspect.js';
 import {
   blankHardState,
   checkEntries,
   checkHardState,
-  debtAfter,
   incarnationAfter,
   pastsAtStart,
   refuseOther,
+  requiredLogEndAfter,
 } from '../../../node/storage/log/log-rules.js';
 import type { PreparedHash } from '../../../node/storage/model/hash-model.js';
 import {
@@ -86,7 +86,7 @@ export interface DiskSurroundings {
   /** A new log has begun here: `before` is what this disk held of the old one. */
   recovered(meta: ModelMeta, model: ModelStore, before: LogBefore): void;
   fired(fault: string): void;
-  /** The member became doubtful, or learned its debt. */
+  /** The member became recovering, or learned its required log end. */
   doubted(what: string): void;
 }
 
@@ -175,7 +175,7 @@ export class SimulatedDisk {
   hardState: HardState = blankHardState;
   identity: Identity | null = null;
   removed: RemovedMark | null = null;
-  debt: LogDebt | null = null;
+  requiredLogEnd: RequiredLogEnd | null = null;
   damagedMark: string | null = null;
   incarnation = 0;
   pasts: readonly KnownPast[] = [];
@@ -199,13 +199,24 @@ export class SimulatedDisk {
 
   /** The files are copies, which the next start notices. */
   isCopy = false;
-  /** The disk went back, and its member has not learned its debt yet. */
+  /** The disk went back, and its member has not learned its required log end yet. */
   isSetBack = false;
   /** Votes up to this term may be forgotten. */
   forgottenTerm: Term = 0;
 
   image() {
-    const { entries, point, hardState, identity, removed, debt, incarnation, pasts, pastsKeptBy, durableModel } = this;
+    const {
+      entries,
+      point,
+      hardState,
+      identity,
+      removed,
+      requiredLogEnd,
+      incarnation,
+      pasts,
+      pastsKeptBy,
+      durableModel,
+    } = this;
     const model = copyModel(durableModel);
     const rotten = [...this.rotten].filter((index) => index > 0);
     return {
@@ -214,7 +225,7 @@ export class SimulatedDisk {
       hardState,
       identity,
       removed,
-      debt,
+      requiredLogEnd,
       incarnation,
       pasts,
       pastsKeptBy,
@@ -245,10 +256,10 @@ export class SimulatedDisk {
 
   /** Damaged entries were dropped, and it is not known to hold again what it may have acknowledged: see docs/storage.md. */
   get owes(): boolean {
-    const { debt, lastIndex, hardState } = this;
-    if (debt === null || hardState.commit >= debt.index) return false;
+    const { requiredLogEnd, lastIndex, hardState } = this;
+    if (requiredLogEnd === null || hardState.commit >= requiredLogEnd.index) return false;
     const lastTerm = this.termAt(lastIndex) ?? 0;
-    return lastTerm < debt.term || (lastTerm === debt.term && lastIndex < debt.index);
+    return lastTerm < requiredLogEnd.term || (lastTerm === requiredLogEnd.term && lastIndex < requiredLogEnd.index);
   }
 
   /** Without looking at the checksum. */
@@ -311,7 +322,7 @@ export class SimulatedDisk {
         removed: this.removed,
         standalone: false,
         pendingInstall: null,
-        debt: this.debt,
+        requiredLogEnd: this.requiredLogEnd,
         droppable: [],
         damage,
       },
@@ -431,7 +442,7 @@ class SimulatedRaftStore implements RaftStore {
     const next = batch.hardState ?? this.#hardState;
     const promised = next.term !== this.#hardState.term || next.vote !== this.#hardState.vote;
     this.#pasts = batch.pasts ?? this.#pasts;
-    if (first === undefined && !promised && batch.debt === undefined) {
+    if (first === undefined && !promised && batch.requiredLogEnd === undefined) {
       this.#hardState = next;
       return;
     }
@@ -462,18 +473,18 @@ class SimulatedRaftStore implements RaftStore {
     this.#unwrittenMark = undefined;
   }
 
-  debt(): LogDebt | null {
-    return this.#disk.debt;
+  requiredLogEnd(): RequiredLogEnd | null {
+    return this.#disk.requiredLogEnd;
   }
 
   dropDamagedFrom(index: Index): void {
     const disk = this.#disk;
     invariant(index > this.#hardState.commit, () => `entry ${index} is committed (up to ${this.#hardState.commit})`);
-    const debt = debtAfter(disk.debt, this.#hardState, disk.lastIndex);
+    const requiredLogEnd = requiredLogEndAfter(disk.requiredLogEnd, this.#hardState, disk.lastIndex);
     this.#write(() => {
       for (const rotten of disk.rotten) if (rotten >= index) disk.rotten.delete(rotten);
       disk.entries.length = index - disk.point.index - 1;
-      disk.debt = debt;
+      disk.requiredLogEnd = requiredLogEnd;
       disk.hardState = this.#hardState;
     });
   }
@@ -549,13 +560,13 @@ class SimulatedRaftStore implements RaftStore {
     this.#disk.point = { index: through, term, timeline };
   }
 
-  #writePast({ debt }: PersistBatch): void {
+  #writePast({ requiredLogEnd }: PersistBatch): void {
     this.#disk.pasts = this.#pasts;
-    if (debt === undefined) return;
-    const isUnknown = debt?.term === unknownDebt.term;
-    if (isUnknown || this.#disk.debt?.term === unknownDebt.term)
+    if (requiredLogEnd === undefined) return;
+    const isUnknown = requiredLogEnd?.term === unknownLogEnd.term;
+    if (isUnknown || this.#disk.requiredLogEnd?.term === unknownLogEnd.term)
       this.#surroundings.doubted(isUnknown ? 'owes what nobody can name' : 'was told what it owes');
-    this.#disk.debt = debt;
+    this.#disk.requiredLogEnd = requiredLogEnd;
     if (!isUnknown) this.#disk.isSetBack = false;
   }
 

@@ -87,7 +87,7 @@ export class Faults {
     this.#lasting(2 * delayMs, world.network.filter(filter));
     world.soon(() => {
       world.active = leader;
-      leader.life?.member.transferLeadership(keeper.id);
+      leader.incarnation?.member.transferLeadership(keeper.id);
       world.checker.transferAsked(leader.directory);
     });
     for (const at of overtakingWritesAt)
@@ -273,7 +273,7 @@ export class Faults {
         world.queue.schedule(action.downMs, () => subject.comeBack());
         return;
       case 'campaign':
-        subject.life?.member.campaign();
+        subject.incarnation?.member.campaign();
         world.active = subject;
         return;
       case 'burst':
@@ -558,7 +558,7 @@ export class Faults {
     const target = this.#find(to);
     if (leader === undefined || target === undefined) return;
     this.#world.active = leader;
-    const refused = leader.life?.member.transferLeadership(target.id);
+    const refused = leader.incarnation?.member.transferLeadership(target.id);
     this.#world.checker.transferAsked(leader.directory);
     this.#world.cover(refused === null ? 'transfer: accepted' : 'transfer: refused');
   }
@@ -573,8 +573,8 @@ export class Faults {
 
   propose(leader: SimulatedController, change: ConfChange): void {
     const world = this.#world;
-    const member = leader.life?.member;
-    const watched = leader.life?.watched;
+    const member = leader.incarnation?.member;
+    const watched = leader.incarnation?.watched;
     if (member === undefined || watched === undefined || leader.isPaused) return;
     // One operation at a time: nobody joins or leaves while the model is exchanged.
     if (this.restores.isUnderWay && change.transition !== 'leave-joint') return;
@@ -667,7 +667,7 @@ export class Faults {
   }
 }
 
-/** Whether the controller cannot start again, or cannot vote until its debt is settled. */
+/** Whether the controller cannot start again, or cannot vote until its required log end is reached. */
 export function isSpoilt({ standing, disk }: SimulatedController): boolean {
   const isDamaged = disk.logLost || disk.damagedMark !== null || [...disk.rotten].some((index) => index > 0);
   return standing === 'refused' || isDamaged || disk.owes || disk.isSetBack;

@@ -124,8 +124,8 @@ export class Operations {
     });
     const number = leader?.processNumber;
     if (leader === undefined || number === undefined) return;
-    leader.inLife(number, () => {
-      const began = leader.life?.operations?.start(parameters, { requestId, from: 'operator', origin: null });
+    leader.inProcess(number, () => {
+      const began = leader.incarnation?.operations?.start(parameters, { requestId, from: 'operator', origin: null });
       began?.then(
         () => {
           isAnswered = true;

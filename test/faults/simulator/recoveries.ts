@@ -127,7 +127,7 @@ export class Recoveries {
     this.#ask(running, chosen, (settled) => {
       const { office, processNumber } = chosen;
       if (processNumber === undefined) return;
-      chosen.inLife(processNumber, () => void office?.recover(leaveBehind).then(() => settled(null), settled));
+      chosen.inProcess(processNumber, () => void office?.recover(leaveBehind).then(() => settled(null), settled));
     });
   }
 

@@ -151,15 +151,15 @@ export class Restores {
     const data = encodeCommand(command);
     world.active = leader;
     world.promise(leader, (kept) =>
-      leader.life?.member.propose(data, () => {
+      leader.incarnation?.member.propose(data, () => {
         kept();
         later();
       }),
     );
     // A leader that dies answers nobody.
-    const asked = leader.life;
+    const asked = leader.incarnation;
     const watch = (): void => {
-      if (this.#running === running && leader.life !== asked) later();
+      if (this.#running === running && leader.incarnation !== asked) later();
       else if (this.#running === running && running.attemptsLeft === attempt) world.queue.schedule(retryMs, watch);
     };
     const attempt = running.attemptsLeft;

@@ -94,7 +94,7 @@ async function converge(world: World, faults: Faults): Promise<boolean> {
 /** The reason why the world has not settled; undefined if it has. */
 function unfinished(world: World, faults: Faults): string | undefined {
   const leader = world.leader();
-  const member = leader?.life?.member;
+  const member = leader?.incarnation?.member;
   if (leader === undefined || member === undefined) return 'there is no leader';
   const { commit, lastIndex, configuration, applied } = member.status();
   if (configuration.votersOutgoing.length > 0) {
@@ -106,15 +106,15 @@ function unfinished(world: World, faults: Faults): string | undefined {
   for (const id of [...configuration.voters, ...configuration.learners]) {
     const each = world.byId.get(id);
     if (each === undefined || each.standing === 'refused' || each.disk.logLost) continue;
-    if (each.life === undefined) return `${id} is a member and does not run: ${each.standing}`;
-    if (each.life.member.appliedIndex < applied)
-      return `${id} has applied ${each.life.member.appliedIndex} of ${applied} entries`;
+    if (each.incarnation === undefined) return `${id} is a member and does not run: ${each.standing}`;
+    if (each.incarnation.member.appliedIndex < applied)
+      return `${id} has applied ${each.incarnation.member.appliedIndex} of ${applied} entries`;
   }
   const priority = (id: string) => world.priorities.get(id) ?? 0;
   const preferred = configuration.voters.find((id) => priority(id) > priority(leader.id) && isWell(world, id));
   if (preferred !== undefined) return `${leader.id} leads, and ${preferred} has the higher priority`;
   for (const each of world.controllers) {
-    if (each.life === undefined || each.knowsRemoved || !isRemovedBy(configuration, each)) continue;
+    if (each.incarnation === undefined || each.knowsRemoved || !isRemovedBy(configuration, each)) continue;
     const known = each.disk.model.meta()?.configuration;
     // Only who was a voter, and may still hope to lead, speaks and so is told.
     if (
@@ -140,17 +140,17 @@ function unfinished(world: World, faults: Faults): string | undefined {
 
 function isWell({ byId }: World, id: string): boolean {
   const controller = byId.get(id);
-  return controller?.life !== undefined && !isSpoilt(controller);
+  return controller?.incarnation !== undefined && !isSpoilt(controller);
 }
 
 /** Disks were spoilt, and nobody who is left has a majority by what it knows of the membership: no liveness is promised then. */
 function isHopeless({ controllers, byId }: World): boolean {
-  const runs = (id: string) => byId.get(id)?.life !== undefined;
+  const runs = (id: string) => byId.get(id)?.incarnation !== undefined;
   const hasMajority = (voters: readonly string[]) =>
     2 * voters.filter(runs).length > voters.length || voters.length === 0;
   const mayLead = (each: SimulatedController): boolean => {
     const configuration = each.disk.model.meta()?.configuration;
-    if (each.life === undefined || configuration === undefined) return false;
+    if (each.incarnation === undefined || configuration === undefined) return false;
     return hasMajority(configuration.voters) && hasMajority(configuration.votersOutgoing);
   };
   return controllers.some(isSpoilt) && !controllers.some(mayLead);
@@ -233,7 +233,7 @@ function historyOf({ timelineId, states, proposedAt, appliedAt }: RestoreRecord)
 function membersThatRun(world: World): SimulatedController[] {
   const configuration = world.checker.lastConfiguration;
   const ids = [...(configuration?.voters ?? []), ...(configuration?.learners ?? [])];
-  return ids.flatMap((id) => world.byId.get(id) ?? []).filter((each) => each.life !== undefined);
+  return ids.flatMap((id) => world.byId.get(id) ?? []).filter((each) => each.incarnation !== undefined);
 }
 
 function checkModels(world: World): void {
@@ -248,7 +248,7 @@ function checkModels(world: World): void {
       world.violate('equal models', `${each.id} and ${first.id} stand at the same index with different models`);
   }
   for (const each of members) {
-    const own = each.life?.member.status().configuration;
+    const own = each.incarnation?.member.status().configuration;
     const known = each.disk.model.meta()?.configuration;
     if (own?.voters.join() !== known?.voters.join() || own?.learners.join() !== known?.learners.join())
       world.violate('core and model', `${each.id}: its core and its model hold different configurations`);

@@ -31,7 +31,7 @@ promiseHooks.createHook({ init: touch, settled: touch });
 
 interface OpenPromise {
   readonly controller: SimulatedController;
-  readonly life: number;
+  readonly incarnation: number;
   readonly since: number;
 }
 
@@ -240,9 +240,9 @@ export class World {
     return this.#value;
   }
 
-  /** A member must answer each request once, in the life in which it was asked. */
+  /** A member must answer each request once, in the incarnation in which it was asked. */
   promise(controller: SimulatedController, ask: (kept: () => void) => void): void {
-    const open: OpenPromise = { controller, life: controller.life?.number ?? 0, since: this.queue.now };
+    const open: OpenPromise = { controller, incarnation: controller.incarnation?.number ?? 0, since: this.queue.now };
     let isKept = false;
     this.#open.add(open);
     ask(() => {
@@ -255,7 +255,7 @@ export class World {
   /** Finds a living member that has not answered a request from before `since`. */
   unanswered(since: number): SimulatedController | undefined {
     for (const open of this.#open)
-      if (open.since < since && open.controller.life?.number === open.life) return open.controller;
+      if (open.since < since && open.controller.incarnation?.number === open.incarnation) return open.controller;
     return undefined;
   }
 
@@ -292,7 +292,7 @@ export class World {
   }
 
   #observe(controller: SimulatedController): void {
-    if (controller.life !== undefined) controller.log.checker.observe(controller.life.watched);
+    if (controller.incarnation !== undefined) controller.log.checker.observe(controller.incarnation.watched);
   }
 }
 

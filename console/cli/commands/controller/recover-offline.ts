@@ -34,8 +34,8 @@ export async function recoverOffline(
   const held = examineForRecovery(first, owner);
   const { node, lastIndex } = held;
   // A missing, damaged or copied log may lack acknowledged entries.
-  const { identity, debt, droppable, isCopy } = first.raft;
-  const isLogWhole = identity !== null && debt === null && droppable.length === 0 && isCopy !== true;
+  const { identity, requiredLogEnd, droppable, isCopy } = first.raft;
+  const isLogWhole = identity !== null && requiredLogEnd === null && droppable.length === 0 && isCopy !== true;
   const { view, survivor } = aloneWith(held, storage.modelFiguresOf(directory), isLogWhole);
   const losses = [
     ...(isLogWhole

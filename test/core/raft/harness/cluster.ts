@@ -41,7 +41,7 @@ export class Cluster {
     voters: readonly NodeId[],
     limits: Partial<RaftLimits> = {},
     seed = 1,
-    private readonly hasLives = false,
+    private readonly hasIncarnations = false,
   ) {
     this.#random = new Random(seed);
     this.#limits = { ...testLimits, ...limits };
@@ -56,7 +56,7 @@ export class Cluster {
       ...(founders ? { founders } : {}),
       random: this.#random.next,
       limits: this.#limits,
-      hasLives: this.hasLives,
+      hasIncarnations: this.hasIncarnations,
       surroundings: {
         send: (message) => {
           this.checker.sent(message);

@@ -4,20 +4,20 @@ import type {
   HardState,
   Index,
   KnownPast,
-  LogDebt,
   LogStore,
   Ready,
+  RequiredLogEnd,
   Term,
 } from '../../../../node/raft/index.js';
 
-type StoredPart = Pick<Ready, 'snapshot' | 'entries' | 'hardState' | 'debt' | 'pasts'>;
+type StoredPart = Pick<Ready, 'snapshot' | 'entries' | 'hardState' | 'requiredLogEnd' | 'pasts'>;
 
 export class Disk implements LogStore {
   hard: HardState = { term: 0, vote: '', commit: 0 };
-  debt: LogDebt | undefined;
+  requiredLogEnd: RequiredLogEnd | undefined;
   pasts: readonly KnownPast[] = [];
-  life = 0;
-  /** The time of day, by which lives are numbered. All copies of a disk share it. */
+  incarnation = 0;
+  /** The time of day, by which incarnations are numbered. All copies of a disk share it. */
   readonly #clock: { now: number };
   #baseIndex: Index = 0;
   #baseTerm: Term = 0;
@@ -53,7 +53,7 @@ export class Disk implements LogStore {
 
   /** One transaction. */
   store({ snapshot, entries, hardState, ...past }: StoredPart): void {
-    if (past.debt !== undefined) this.debt = past.debt ?? undefined;
+    if (past.requiredLogEnd !== undefined) this.requiredLogEnd = past.requiredLogEnd ?? undefined;
     this.pasts = past.pasts ?? this.pasts;
     if (snapshot) {
       this.#baseIndex = snapshot.index;
@@ -68,19 +68,19 @@ export class Disk implements LogStore {
     if (hardState) this.hard = hardState;
   }
 
-  beginLife() {
-    const continues = this.life;
+  beginIncarnation() {
+    const continues = this.incarnation;
     this.#clock.now += 1;
-    this.life = this.#clock.now;
-    return { life: { number: this.life, continues }, pasts: this.pasts };
+    this.incarnation = this.#clock.now;
+    return { incarnation: { number: this.incarnation, continues }, pasts: this.pasts };
   }
 
   copy(): Disk {
     const copy = this.emptied();
     copy.hard = this.hard;
-    copy.debt = this.debt;
+    copy.requiredLogEnd = this.requiredLogEnd;
     copy.pasts = this.pasts;
-    copy.life = this.life;
+    copy.incarnation = this.incarnation;
     copy.#baseIndex = this.#baseIndex;
     copy.#baseTerm = this.#baseTerm;
     copy.#entries = [...this.#entries];
@@ -92,9 +92,9 @@ export class Disk implements LogStore {
     return new Disk(this.#clock);
   }
 
-  /** Drops damaged entries from here on, and notes them as a debt. */
+  /** Drops damaged entries from here on, and notes them as a required log end. */
   lose(index: Index): void {
-    this.debt = { index: Math.max(this.lastIndex(), this.debt?.index ?? 0), term: this.hard.term };
+    this.requiredLogEnd = { index: Math.max(this.lastIndex(), this.requiredLogEnd?.index ?? 0), term: this.hard.term };
     this.#entries.length = index - this.#baseIndex - 1;
   }
 

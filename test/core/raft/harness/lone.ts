@@ -1,10 +1,10 @@
 /** One member alone, with messages put before it by hand: for the rules that say what one server does. */
 import {
   initialConfiguration,
-  type LogDebt,
   type Message,
   type NodeId,
   type RaftLimits,
+  type RequiredLogEnd,
   type Term,
 } from '../../../../node/raft/index.js';
 import { Disk } from './disk.js';
@@ -20,9 +20,9 @@ export interface LoneOptions {
   /** The terms of the entries that are in its log, from index 1. */
   readonly log?: readonly Term[];
   readonly limits?: Partial<RaftLimits>;
-  /** Whether each start gets a life number, as in production. */
-  readonly hasLives?: boolean;
-  readonly debt?: LogDebt;
+  /** Whether each start gets an incarnation number, as in production. */
+  readonly hasIncarnations?: boolean;
+  readonly requiredLogEnd?: RequiredLogEnd;
 }
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
@@ -37,14 +37,14 @@ export class Lone {
     const disk = new Disk();
     const hardState = { term: options.term ?? log.at(-1) ?? 0, vote: options.vote ?? '', commit: options.commit ?? 0 };
     disk.store({ hardState, entries: log.map((term, at) => ({ type: 'empty', term, index: at + 1 })) });
-    disk.debt = options.debt;
+    disk.requiredLogEnd = options.requiredLogEnd;
     this.member = new Member({
       id: 'a',
       disk,
       machine: { ...blankMachine, configuration: initialConfiguration(voters) },
       random: new Random(1).next,
       limits: { heartbeatTicks: 1, electionTimeoutTicks: 10, ...limits },
-      hasLives: options.hasLives ?? false,
+      hasIncarnations: options.hasIncarnations ?? false,
       surroundings: { send: (message) => this.sent.push(message), taken() {}, applied() {}, installed() {} },
     });
     this.member.work();

@@ -35,8 +35,8 @@ export interface MemberOptions {
   readonly machine?: Machine;
   readonly random: () => number;
   readonly limits: Partial<RaftLimits>;
-  /** Each start is a life that the others remember: see `node/raft/data-loss.ts`. */
-  readonly hasLives?: boolean;
+  /** Each start is an incarnation that the others remember: see `node/raft/data-loss.ts`. */
+  readonly hasIncarnations?: boolean;
   readonly surroundings: Surroundings;
 }
 
@@ -146,8 +146,8 @@ export class Member {
       hardState: disk.hard,
       applied,
       configuration,
-      ...(disk.debt === undefined ? {} : { debt: disk.debt }),
-      ...(this.#options.hasLives === true ? disk.beginLife() : {}),
+      ...(disk.requiredLogEnd === undefined ? {} : { requiredLogEnd: disk.requiredLogEnd }),
+      ...(this.#options.hasIncarnations === true ? disk.beginIncarnation() : {}),
       random,
       limits,
     });

@@ -1,10 +1,10 @@
 /**
  * Sets disks back or empties them, while a majority of the voters keeps its past. A member counts as lost until its disk
- * shows that its debt is settled.
+ * shows that its required log end is reached.
  */
 
 import { isLater, lastPromising } from '../../../../node/raft/data-loss.js';
-import { type NodeId, unknownDebt } from '../../../../node/raft/index.js';
+import { type NodeId, unknownLogEnd } from '../../../../node/raft/index.js';
 import type { Disk } from './disk.js';
 import { blankMachine, type Machine } from './machine.js';
 import type { Member } from './member.js';
@@ -57,7 +57,7 @@ export class Pasts {
     // The disk that is exchanged may come back too, as when two processes run from one directory in turns.
     this.copy(member);
     member.disk = image.disk.copy();
-    if (isCopy) member.disk.debt = unknownDebt;
+    if (isCopy) member.disk.requiredLogEnd = unknownLogEnd;
     member.machine = image.machine;
     member.durableMachine = image.machine;
     this.#lost.set(id, false);
@@ -72,8 +72,13 @@ export class Pasts {
       if (member === undefined) continue;
       const { raft, disk, pending, up } = member;
       // A crash may take back that it has noticed.
-      if (!up || raft.isDoubtful) this.#lost.set(id, up);
-      else if (hasNoticed && raft.debt === undefined && disk.debt === undefined && pending.length === 0)
+      if (!up || raft.isRecovering) this.#lost.set(id, up);
+      else if (
+        hasNoticed &&
+        raft.requiredLogEnd === undefined &&
+        disk.requiredLogEnd === undefined &&
+        pending.length === 0
+      )
         if (!raft.hasReady() && this.#lost.delete(id)) settled += 1;
     }
     return settled;
@@ -81,10 +86,11 @@ export class Pasts {
 
   /** A whole device that went back can only be noticed if the others remember more than it holds. */
   #allKnowBetter(id: NodeId, image: Disk): boolean {
-    // A known debt is no news to the member.
-    const owed = image.debt === undefined || image.debt === unknownDebt ? 0 : image.debt.index;
+    // A known required log end is no news to the member.
+    const owed =
+      image.requiredLogEnd === undefined || image.requiredLogEnd === unknownLogEnd ? 0 : image.requiredLogEnd.index;
     const end = { term: image.hard.term, index: Math.max(image.lastIndex(), owed) };
-    const continues = image.pasts.find((each) => each.id === id)?.life ?? image.life;
+    const continues = image.pasts.find((each) => each.id === id)?.life ?? image.incarnation;
     return [...this.#members.values()].every((other) => {
       const past = other.disk.pasts.find((each) => each.id === id);
       return other.id === id || (past !== undefined && (lastPromising(past) > continues || isLater(past, end)));

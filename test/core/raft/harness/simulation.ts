@@ -9,7 +9,7 @@ import {
   type Message,
   type NodeId,
   type RaftLimits,
-  unknownDebt,
+  unknownLogEnd,
 } from '../../../../node/raft/index.js';
 import { Checker, SafetyViolation } from './checker.js';
 import { bytes, type Machine } from './machine.js';
@@ -75,7 +75,7 @@ export class Simulation {
   readonly #unrest: number;
   /** In half of the worlds nobody joins or leaves, so that old members live long enough to have a history. */
   readonly #changesMembers: boolean;
-  /** With two voters, a member in debt would keep the other from ever leading. */
+  /** With two voters, a member that lost entries would keep the other from ever leading. */
   readonly #rots: boolean;
   readonly #pasts: Pasts | undefined;
   #sequence = 0;
@@ -138,8 +138,9 @@ export class Simulation {
   }
 
   #losePast(pasts: Pasts, member: Member, which: 'newest' | 'any'): boolean {
-    const debts = [...this.#members.values()].map(({ disk }) => disk.debt);
-    if (debts.some((debt) => debt !== undefined && debt !== unknownDebt)) return false;
+    const requiredEnds = [...this.#members.values()].map(({ disk }) => disk.requiredLogEnd);
+    if (requiredEnds.some((requiredLogEnd) => requiredLogEnd !== undefined && requiredLogEnd !== unknownLogEnd))
+      return false;
     this.#crash(member);
     const how = pasts.lose(member, which);
     if (how === undefined) return false;
@@ -239,7 +240,7 @@ export class Simulation {
       disk: member.disk.copy(),
       machine: member.durableMachine,
       limits,
-      hasLives: true,
+      hasIncarnations: true,
       random: this.#random.next,
       surroundings: { ...unseen, send: (message) => answers.push(message) },
     });
@@ -465,7 +466,10 @@ export class Simulation {
   /** Damages and drops a part of the uncommitted tail, on one member at a time. */
   #loseTail({ disk }: Member): void {
     const others = [...this.#members.values()].filter((each) => each.disk !== disk);
-    if (others.some(({ raft, up, disk: { debt } }) => (up ? raft.debt : debt) !== undefined)) return;
+    if (
+      others.some(({ raft, up, disk: { requiredLogEnd } }) => (up ? raft.requiredLogEnd : requiredLogEnd) !== undefined)
+    )
+      return;
     const kept = Math.max(disk.hard.commit, disk.firstIndex());
     if (disk.lastIndex() <= kept) return;
     disk.lose(kept + 1 + this.#random.below(disk.lastIndex() - kept));
@@ -593,7 +597,7 @@ export class Simulation {
       ...(founders ? { founders } : {}),
       random: this.#random.next,
       limits,
-      hasLives: this.#pasts !== undefined,
+      hasIncarnations: this.#pasts !== undefined,
       surroundings: {
         send: (message) => this.#send(message),
         taken: (who, ready) => {

@@ -24,7 +24,7 @@ import type { BusConnection } from './bus.js';
 import { clusterName, type Site } from './site.js';
 import { SimulatedProcess } from './virtual-time.js';
 
-interface Life {
+interface Incarnation {
   readonly process: SimulatedProcess;
   readonly controller: Controller;
   readonly storage: DirectoryStorage;
@@ -40,7 +40,7 @@ export class Machine {
   readonly dataDirectory: string;
   readonly backupDirectory: string;
   readonly #site: Site;
-  #life: Life | undefined;
+  #incarnation: Incarnation | undefined;
   #isConnected = true;
 
   constructor(site: Site, id: string) {
@@ -51,49 +51,49 @@ export class Machine {
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined;
+    return this.#incarnation !== undefined;
   }
 
   get model(): DirectoryStorage['model'] | undefined {
-    return this.#life?.storage.model;
+    return this.#incarnation?.storage.model;
   }
 
   get facts(): ReturnType<Controller['facts']> | undefined {
-    return this.#life?.controller.facts();
+    return this.#incarnation?.controller.facts();
   }
 
   /** Has no effect on a running machine. By default, the controller is one of three founders. */
   start(settings: Partial<ControllerConfig> = { bootstrapExpect: 3 }): void {
-    if (this.#life !== undefined) return;
-    const process = new SimulatedProcess((error) => this.#life?.controller.failed(error));
-    this.#life = this.#site.time.within(process, () => this.#begin(process, this.#configOf(settings)));
+    if (this.#incarnation !== undefined) return;
+    const process = new SimulatedProcess((error) => this.#incarnation?.controller.failed(error));
+    this.#incarnation = this.#site.time.within(process, () => this.#begin(process, this.#configOf(settings)));
     this.setConnected(this.#isConnected);
   }
 
   /** To all others, this is a crash: the controller is cut off first. Loss of power is left to the simulator of members. */
   async kill(): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#life = undefined;
-    for (const connection of life.connections) await connection.close();
-    await life.started;
-    await this.#site.time.within(life.process, () => life.controller.stop());
-    life.process.isAlive = false;
-    life.storage.close();
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined) return;
+    this.#incarnation = undefined;
+    for (const connection of incarnation.connections) await connection.close();
+    await incarnation.started;
+    await this.#site.time.within(incarnation.process, () => incarnation.controller.stop());
+    incarnation.process.isAlive = false;
+    incarnation.storage.close();
   }
 
   /** Frees the files at the end of a schedule. */
   abandon(): void {
-    this.#life?.storage.close();
+    this.#incarnation?.storage.close();
   }
 
   pause(durationMs: number): void {
-    if (this.#life !== undefined) this.#life.process.pausedUntil = this.#site.time.now + durationMs;
+    if (this.#incarnation !== undefined) this.#incarnation.process.pausedUntil = this.#site.time.now + durationMs;
   }
 
   setConnected(isConnected: boolean): void {
     this.#isConnected = isConnected;
-    for (const connection of this.#life?.connections ?? []) connection.setUp(isConnected);
+    for (const connection of this.#incarnation?.connections ?? []) connection.setUp(isConnected);
   }
 
   // ---- what operators do to the data directory of a stopped controller
@@ -147,7 +147,7 @@ export class Machine {
     };
   }
 
-  #begin(process: SimulatedProcess, config: ControllerConfig): Life {
+  #begin(process: SimulatedProcess, config: ControllerConfig): Incarnation {
     const { time, bus, trace, violate } = this.#site;
     mkdirSync(this.dataDirectory, { recursive: true });
     const lock = lockDirectory(this.dataDirectory);
@@ -170,7 +170,8 @@ export class Machine {
     const write = (line: string): void => trace?.(`${this.id} ${line.trim()}`);
     const log = createLog({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });
     const onFatal = (error: unknown): void => {
-      if (this.#life?.process === process) violate('controller ends', `${this.id}: ${toQuorateError(error).message}`);
+      if (this.#incarnation?.process === process)
+        violate('controller ends', `${this.id}: ${toQuorateError(error).message}`);
     };
     const connections = { control: control.asNats, bulk: bulk.asNats, service: service.asNats };
     const controller = new Controller({
@@ -190,7 +191,7 @@ export class Machine {
     for (const name of connectionNames)
       void (async () => {
         for await (const { type } of connections[name].status()) {
-          if (this.#life?.process !== process) return;
+          if (this.#incarnation?.process !== process) return;
           if (type === 'reconnect') controller.connectionRestored(name);
           else controller.connectionLost(name);
         }

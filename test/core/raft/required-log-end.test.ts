@@ -1,4 +1,4 @@
-/** A member that lost entries which it may have acknowledged: no vote before it holds them again (`LogDebt`). */
+/** A member that lost entries which it may have acknowledged: no vote before it holds them again (`RequiredLogEnd`). */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
@@ -6,7 +6,7 @@ import { Lone } from './harness/lone.js';
 const hint = { commit: 0, commitTerm: 0 };
 
 /** Entries 3 and 4 of four were stored, and are gone. */
-function indebted(): Lone {
+function withLostEntries(): Lone {
   const lone = new Lone({ log: [1, 1, 1, 1], term: 1, commit: 2 });
   lone.member.crash();
   lone.member.disk.lose(3);
@@ -15,8 +15,8 @@ function indebted(): Lone {
 }
 
 test('it gives no vote and no pre-vote to a log that it would have refused, nor to any other, and does not campaign', (t) => {
-  const lone = indebted();
-  t.truthy(lone.raft.debt);
+  const lone = withLostEntries();
+  t.truthy(lone.raft.requiredLogEnd);
   t.deepEqual(lone.loseLeader(), [], 'no campaign');
   const [pre] = lone.hear({ type: 'preVote', term: 2, lastIndex: 3, lastTerm: 1, ...hint });
   t.true(pre?.type === 'preVoteReply' && !pre.granted);
@@ -25,7 +25,7 @@ test('it gives no vote and no pre-vote to a log that it would have refused, nor 
 });
 
 test('told of a commit index beyond its log it says what it still holds, and settles when it has it all again', (t) => {
-  const lone = indebted();
+  const lone = withLostEntries();
   const answers = lone.hear({ type: 'heartbeat', term: 1, commit: 4 });
   t.deepEqual(
     answers.map((answer) =>
@@ -41,7 +41,7 @@ test('told of a commit index beyond its log it says what it still holds, and set
     entries: [{ type: 'empty', term: 1, index: 3 }],
     commit: 2,
   });
-  t.truthy(lone.raft.debt, 'one is still missing');
+  t.truthy(lone.raft.requiredLogEnd, 'one is still missing');
   lone.hear({
     type: 'append',
     term: 1,
@@ -50,13 +50,13 @@ test('told of a commit index beyond its log it says what it still holds, and set
     entries: [{ type: 'empty', term: 1, index: 4 }],
     commit: 2,
   });
-  t.is(lone.raft.debt, undefined);
+  t.is(lone.raft.requiredLogEnd, undefined);
   const [vote] = lone.hear({ type: 'vote', term: 3, lastIndex: 4, lastTerm: 1, transfer: true, ...hint });
   t.true(vote?.type === 'voteReply' && vote.granted);
 });
 
 test('an entry of a later term settles as well: its leader held all that was committed before', (t) => {
-  const lone = indebted();
+  const lone = withLostEntries();
   lone.hear({
     type: 'append',
     term: 2,
@@ -65,10 +65,10 @@ test('an entry of a later term settles as well: its leader held all that was com
     entries: [{ type: 'empty', term: 2, index: 3 }],
     commit: 2,
   });
-  t.is(lone.raft.debt, undefined);
+  t.is(lone.raft.requiredLogEnd, undefined);
 });
 
-test('the debt outlives a restart, and the leader, who counts on what was acknowledged, sends it again', (t) => {
+test('the required log end outlives a restart, and the leader, who counts on what was acknowledged, sends it again', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']);
   cluster.elect('a');
   cluster.propose('a', 'x');
@@ -82,12 +82,12 @@ test('the debt outlives a restart, and the leader, who counts on what was acknow
   b.machine = b.durableMachine;
   b.disk.lose(last - 1);
   b.restart();
-  t.truthy(b.raft.debt);
+  t.truthy(b.raft.requiredLogEnd);
   b.crash();
   b.restart();
-  t.truthy(b.raft.debt, 'also after a restart');
+  t.truthy(b.raft.requiredLogEnd, 'also after a restart');
   for (let tick = 0; tick < 5; tick += 1) cluster.tick();
   cluster.settle();
-  t.is(b.raft.debt, undefined);
+  t.is(b.raft.requiredLogEnd, undefined);
   t.is(cluster.members.get('a')?.disk.lastIndex(), b.disk.lastIndex());
 });
