@@ -1,5 +1,5 @@
 // Unpacks Debian packages without installing them (`apt-get download` and `dpkg -x`), so it needs no root.
-import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { root, run, say } from './say.mjs';
 
@@ -9,10 +9,37 @@ export const hasApt = () =>
   ['/usr/bin/apt-get', '/bin/apt-get'].some(existsSync) && ['/usr/bin/dpkg', '/bin/dpkg'].some(existsSync);
 
 /** Uses package lists in the checkout, because those of the machine may be missing, outdated or read-only. */
-function ownLists() {
+function ownLists(home = work) {
   for (const folder of ['lists/partial', 'cache/archives/partial'])
-    mkdirSync(path.join(work, folder), { recursive: true });
-  return ['-o', `Dir::State::Lists=${path.join(work, 'lists')}`, '-o', `Dir::Cache=${path.join(work, 'cache')}`];
+    mkdirSync(path.join(home, folder), { recursive: true });
+  return ['-o', `Dir::State::Lists=${path.join(home, 'lists')}`, '-o', `Dir::Cache=${path.join(home, 'cache')}`];
+}
+
+const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
+
+/** The mirror from which this machine gets its own release of Debian; undefined on other systems. */
+function debianMirror() {
+  const { output } = run('apt-get', ['indextargets', '--no-release-info', '--format', '$(REPO_URI) $(RELEASE)']);
+  return output
+    .split('\n')
+    .map((line) => line.split(' '))
+    .find(([uri, release]) => /debian/.test(uri) && /^[a-z]+$/.test(release ?? ''))?.[0];
+}
+
+/** Downloads the package of a given release of Debian, through sources of its own. Returns whether that worked. */
+function downloadFromSuite({ name, suite }, folder) {
+  const mirror = debianMirror();
+  if (mirror === undefined || !existsSync(keyring)) return false;
+  const home = path.join(folder, 'sources');
+  const [list, parts] = [path.join(home, 'sources.list'), path.join(home, 'parts')];
+  mkdirSync(parts, { recursive: true });
+  writeFileSync(list, `deb [signed-by=${keyring}] ${mirror} ${suite} main\n`);
+  const sources = ['-o', `Dir::Etc::SourceList=${list}`, '-o', `Dir::Etc::SourceParts=${parts}`];
+  const apt = (...args) =>
+    run('apt-get', [...sandbox, ...ownLists(home), ...sources, '-o', 'Acquire::Languages=none', '-q', ...args], {
+      cwd: folder,
+    }).ok;
+  return apt('update') && apt('download', `${name}/${suite}`);
 }
 
 const sandbox = ['-o', 'APT::Sandbox::User=root']; // a download as root into a folder that only root may enter
@@ -43,13 +70,17 @@ function download({ name, dependencies }, folder) {
 
 const lastLine = (text) => text.split('\n').at(-1);
 
-/** Unpacks into `target`, completely or not at all. Returns the reason of a failure, or undefined. */
+/**
+ * Unpacks into `target`, completely or not at all. If the wanted `suite` cannot be reached, the machine's own release is used.
+ * Returns the reason of a failure, or undefined.
+ */
 export function extractDebianPackage(wanted, target, copy) {
   const folder = path.join(work, `unpack-${process.pid}`);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(path.join(folder, 'tree'), { recursive: true });
   try {
-    const problem = download(wanted, folder);
+    const isThere = wanted.suite !== undefined && downloadFromSuite(wanted, folder);
+    const problem = isThere ? undefined : download(wanted, folder);
     if (problem !== undefined) return problem;
     for (const file of readdirSync(folder).filter((item) => item.endsWith('.deb'))) {
       const { ok, output } = run('dpkg', ['-x', path.join(folder, file), path.join(folder, 'tree')]);

@@ -1,4 +1,4 @@
-// Provides programs that npm does not offer: found on the machine, or unpacked from Debian packages into .tools/.
+// Provides programs that npm does not offer: found on the machine, or unpacked from Debian or conda-forge packages into .tools/.
 //
 // .tools/bin/NAME always links to the program, so that no other script has to search for it.
 import {
@@ -16,13 +16,17 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { hasMicromamba, installCondaPackages } from './conda.mjs';
 import { extractDebianPackage, hasApt } from './debian.mjs';
 import { fail, root, run, say, step } from './say.mjs';
 
 const folder = path.join(root, '.tools');
 const retryFailedFetchAfterMs = 60 * 60 * 1000;
 
-/** The tools as data. `file` is the path of the program within the package; `copy` takes data files instead. */
+/**
+ * The tools as data. `file` is the path of the program within the package; `copy` takes data files instead. A program below
+ * `versionPreferred` is used only if no newer one can be fetched.
+ */
 export const tools = [
   {
     name: 'nats-server',
@@ -30,7 +34,8 @@ export const tools = [
     versionArguments: ['--version'],
     versionPattern: /nats-server: v(\d+)\.(\d+)/,
     versionMin: [2, 9],
-    package: { name: 'nats-server' },
+    versionPreferred: [2, 10],
+    package: { name: 'nats-server', suite: 'trixie' },
     file: 'usr/sbin/nats-server',
     required: true,
     remedies: [
@@ -39,6 +44,34 @@ export const tools = [
       'elsewhere: put a release from https://github.com/nats-io/nats-server/releases on PATH, or name it in NATS_SERVER',
     ],
   },
+  {
+    name: 'nats-server-2.9',
+    variable: 'NATS_SERVER_2_9',
+    versionArguments: ['--version'],
+    versionPattern: /nats-server: v(2)\.(9)\./,
+    versionMin: [2, 9],
+    package: { name: 'nats-server', suite: 'bookworm' },
+    file: 'usr/sbin/nats-server',
+    onRequest: true,
+    without: 'the test of the oldest supported nats-server is skipped',
+    remedies: ['name a nats-server 2.9 in NATS_SERVER_2_9'],
+  },
+  ...[
+    { name: 'kube-apiserver', variable: 'KUBE_APISERVER', versionArguments: ['--version'] },
+    { name: 'kubectl', variable: 'KUBECTL', versionArguments: ['version', '--client'] },
+  ].map(({ name, variable, versionArguments }) => ({
+    name,
+    variable,
+    versionArguments,
+    versionPattern: /v(\d+)\.(\d+)/,
+    versionMin: [1, 28],
+    conda: ['kubernetes-server', 'kubernetes-client'],
+    file: `bin/${name}`,
+    sharedFolder: 'kubernetes',
+    onRequest: true,
+    without: 'the Kubernetes manifests are not validated',
+    remedies: [`install micromamba, or name the program in ${variable}`],
+  })),
   {
     name: 'tmux',
     variable: 'TMUX_COMMAND',
@@ -105,13 +138,19 @@ function isExecutable(file) {
 }
 
 /** Also false if the program does not run at all. */
-function isNewEnough(tool, file) {
+function isNewEnough(tool, file, [majorMin, minorMin] = tool.versionMin) {
   const { ok, output } = run(file, tool.versionArguments);
   const found = tool.versionPattern.exec(output);
   if (!ok || found === null) return false;
   const [major, minor] = [Number(found[1]), Number(found[2])];
-  return major > tool.versionMin[0] || (major === tool.versionMin[0] && minor >= tool.versionMin[1]);
+  return major > majorMin || (major === majorMin && minor >= minorMin);
 }
+
+const isNamed = (tool) => (process.env[tool.variable] ?? '') !== '';
+
+/** Whether a newer program should be fetched in place of this one. The user's own choice is never replaced. */
+const isSecondChoice = (tool, program) =>
+  tool.versionPreferred !== undefined && !isNamed(tool) && !isNewEnough(tool, program, tool.versionPreferred);
 
 function fetchedLibraries(tool) {
   const architecture = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' }[process.arch] ?? '';
@@ -120,8 +159,8 @@ function fetchedLibraries(tool) {
 
 /** Finds the program: named by the variable, on the PATH, or unpacked earlier. */
 function locate(tool) {
-  const named = process.env[tool.variable];
-  if (named !== undefined && named !== '') {
+  if (isNamed(tool)) {
+    const named = process.env[tool.variable];
     if (!isExecutable(named) || !isNewEnough(tool, named)) {
       fail(
         `${tool.variable}=${named} is not a ${tool.name} of version ${tool.versionMin.join('.')} or later; correct or unset it.`,
@@ -133,10 +172,14 @@ function locate(tool) {
   const folders = (process.env.PATH ?? '')
     .split(path.delimiter)
     .filter((item) => path.isAbsolute(item) && !item.startsWith(folder));
-  const candidate = folders.map((item) => path.join(item, tool.name)).find(isExecutable);
-  if (candidate !== undefined && isNewEnough(tool, candidate)) return candidate;
+  const onPath = folders.map((item) => path.join(item, tool.name)).find(isExecutable);
   const fetched = path.join(unpacked(tool), tool.file);
-  return isExecutable(fetched) ? fetched : undefined;
+  const candidates = [
+    ...(onPath !== undefined && isNewEnough(tool, onPath) ? [onPath] : []),
+    // A program with libraries of its own runs only through its wrapper.
+    ...(isExecutable(fetched) && (fetchedLibraries(tool).length > 0 || isNewEnough(tool, fetched)) ? [fetched] : []),
+  ];
+  return candidates.find((each) => !isSecondChoice(tool, each)) ?? candidates[0];
 }
 
 /** An unpacked program may need its own libraries, so a small script sets their path. */
@@ -177,7 +220,8 @@ export function toolIsReady(tool) {
   if (tool.copy !== undefined)
     return existsSync(path.join(unpacked(tool), tool.copy.folders.at(-1))) || failedLately(tool);
   const program = locate(tool);
-  if (program !== undefined) return entryLeadsTo(tool, program);
+  if (program !== undefined)
+    return entryLeadsTo(tool, program) && (failedLately(tool) || !isSecondChoice(tool, program));
   return !tool.required && failedLately(tool);
 }
 
@@ -188,18 +232,31 @@ function giveUp(tool, reason) {
   writeFileSync(failureNote(tool), reason);
 }
 
-export function fetchTool(tool) {
-  const program = tool.copy === undefined ? locate(tool) : undefined;
-  if (program === undefined) {
-    if (!hasApt()) return giveUp(tool, 'this system has no apt-get');
-    const problem = step(`fetching ${tool.name} (Debian package, into .tools/)`, () =>
-      extractDebianPackage(tool.package, unpacked(tool), tool.copy),
+/** Returns the reason of a failure, or undefined. */
+function fetchPackage(tool) {
+  if (tool.conda !== undefined) {
+    if (!hasMicromamba()) return 'this system has no micromamba';
+    return step(`fetching ${tool.name} (conda-forge, into .tools/)`, () =>
+      installCondaPackages(tool.conda, unpacked(tool)),
     );
-    if (problem !== undefined) return giveUp(tool, problem);
   }
+  if (!hasApt()) return 'this system has no apt-get';
+  return step(`fetching ${tool.name} (Debian package, into .tools/)`, () =>
+    extractDebianPackage(tool.package, unpacked(tool), tool.copy),
+  );
+}
+
+export function fetchTool(tool) {
+  const before = tool.copy === undefined ? locate(tool) : undefined;
+  const problem = before === undefined || isSecondChoice(tool, before) ? fetchPackage(tool) : undefined;
+  if (problem !== undefined && before === undefined) return giveUp(tool, problem);
   rmSync(failureNote(tool), { force: true });
   if (tool.copy !== undefined) return undefined;
   const found = locate(tool);
-  if (found === undefined) return giveUp(tool, `its package holds no ${tool.file}`);
+  if (found === undefined) return giveUp(tool, `its package holds no usable ${tool.file}`);
+  if (isSecondChoice(tool, found)) {
+    say(`no ${tool.name} ${tool.versionPreferred.join('.')} or later could be fetched; using ${found}.`);
+    writeFileSync(failureNote(tool), problem ?? 'only an older version is available');
+  }
   return makeEntry(tool, found);
 }

@@ -2,7 +2,15 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-export type ToolName = 'nats-server' | 'tmux' | 'etcd' | 'promtool' | 'prometheus';
+export type ToolName =
+  | 'nats-server'
+  | 'nats-server-2.9'
+  | 'tmux'
+  | 'etcd'
+  | 'promtool'
+  | 'prometheus'
+  | 'kube-apiserver'
+  | 'kubectl';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */
 export const checkoutRoot: string = path.resolve(import.meta.dirname, '..', '..', '..');

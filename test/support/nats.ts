@@ -16,6 +16,8 @@ export interface NatsServerOptions {
   readonly cluster?: { readonly name: string; readonly routes: readonly string[]; readonly advertise?: string };
   /** Default 0: any free port. */
   readonly port?: number;
+  /** Default: the one that set-up provides, 2.10 or later where it can be had. */
+  readonly program?: string;
 }
 
 export interface NatsServer {
@@ -83,7 +85,7 @@ const configurationFile = (directory: string): string => path.join(directory, 'n
 async function launch(directory: string, options: NatsServerOptions, port: number, clusterPort: number) {
   const configuration = configurationFile(directory);
   writeFileSync(configuration, configurationOf(directory, options, port, clusterPort));
-  const running = await startProcess(toolPath('nats-server'), ['-c', configuration]);
+  const running = await startProcess(options.program ?? toolPath('nats-server'), ['-c', configuration]);
   const found = await eventually(
     () => readPorts(directory, running.pid) ?? (running.isRunning() ? undefined : 'ended'),
     { what: 'nats-server to listen', timeoutMs: startTimeoutMs, show: () => tailOf(running.logs()) },
