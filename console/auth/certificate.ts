@@ -13,6 +13,7 @@ import {
   sign,
 } from 'node:crypto';
 import { isIP } from 'node:net';
+import { plainHost } from './host.js';
 
 export interface Certificate {
   /** PEM. */
@@ -61,13 +62,18 @@ export function makeAuthority(name: string, now: number): Certificate {
   return finished(body, keys.privateKey, keys.privateKey);
 }
 
-/** Certificate for servers with any of `hosts` (names or addresses). Servers also use it as clients of each other. */
+/**
+ * Certificate for servers with any of `hosts` (names or addresses). The servers of the cluster also use it as clients of each
+ * other. That of a leaf node is not valid for this purpose, because a route would carry every subject.
+ */
 export function makeServerCertificate(
   authority: Certificate & { readonly name: string },
   hosts: readonly string[],
   now: number,
+  server: 'cluster' | 'leaf' = 'cluster',
 ): Certificate {
   const keys = newKeys();
+  const purposes = server === 'leaf' ? [oids.serverAuth] : [oids.serverAuth, oids.clientAuth];
   const issuerKey = createPrivateKey(authority.privateKey);
   const body = certificateBody({
     issuer: authority.name,
@@ -79,8 +85,8 @@ export function makeServerCertificate(
       extension(oids.basicConstraints, sequence(), true),
       // digitalSignature: bit 0.
       extension(oids.keyUsage, bits(Buffer.from([0b1000_0000]), 7), true),
-      extension(oids.extendedKeyUsage, sequence(oid(oids.serverAuth), oid(oids.clientAuth))),
-      extension(oids.subjectAltName, sequence(...hosts.map(alternativeName))),
+      extension(oids.extendedKeyUsage, sequence(...purposes.map(oid))),
+      extension(oids.subjectAltName, sequence(...hosts.map(plainHost).map(alternativeName))),
       extension(oids.subjectKeyIdentifier, octets(keyIdentifier(keys.publicKey))),
       extension(oids.authorityKeyIdentifier, sequence(tagged(0x80, keyIdentifier(publicKeyOf(issuerKey))))),
     ],

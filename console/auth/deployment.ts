@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../messaging/nats/permissions.js';
+import { hostAndPort, plainHost } from './host.js';
 
 export const managedRoles = ['controller', 'router', 'operator'] as const;
 export type ManagedRole = (typeof managedRoles)[number];
@@ -37,19 +38,66 @@ export type Revocation = z.infer<typeof revocationSchema>;
 const enrolmentSchema = z.object({ router: identifierSchema, publicKey: keySchema, expiresAt: z.number() });
 export type Enrolment = z.infer<typeof enrolmentSchema>;
 
+const portSchema = z.int().min(1).max(65_535);
+
+/** The JWTs of NATS's operator mode. They are public. */
+const trustSchema = z.object({
+  operatorJwt: z.string(),
+  systemAccount: z.string(),
+  systemAccountJwt: z.string(),
+  /** Public key of the account in which the cluster runs. */
+  account: z.string(),
+  /** The newest JWT of that account which this folder knows, with its revocations. */
+  accountJwt: z.string(),
+  clusterPort: portSchema,
+  leafPort: portSchema,
+});
+export type Trust = z.infer<typeof trustSchema>;
+
+const leafSchema = z.object({
+  name: identifierSchema,
+  host: z.string(),
+  port: portSchema,
+  routers: z.array(identifierSchema),
+  /** The keys of its links. Earlier ones stay valid while the leaf's new folder is on its way. */
+  linkKey: keySchema,
+  previousKeys: z.array(keySchema),
+  /** The key with which it hears revocations. */
+  systemKey: keySchema,
+  createdAt: z.number(),
+});
+export type Leaf = z.infer<typeof leafSchema>;
+
 export const deploymentSchema = z.object({
-  version: z.literal(1),
+  /** 1: the keys are in the configuration of nats-server. 2: operator mode, which earlier releases must not touch. */
+  version: z.literal([1, 2]),
   cluster: identifierSchema,
   /** Names and addresses of the hosts of the NATS servers. */
   hosts: z.array(z.string().min(1).max(253)).min(1).max(32),
-  port: z.int().min(1).max(65_535),
+  port: portSchema,
   /** Command that reloads nats-server after each change. Without it, the nats-server on this machine gets a signal. */
   reloadCommand: z.string().nullable(),
   identities: z.array(identitySchema),
   revoked: z.array(revocationSchema),
   enrolments: z.array(enrolmentSchema),
+  /** Only in operator mode. */
+  trust: trustSchema.optional(),
+  leaves: z.array(leafSchema).optional(),
 });
 export type Deployment = z.infer<typeof deploymentSchema>;
+export type OperatorDeployment = Deployment & { readonly trust: Trust };
+
+export function isOperatorMode(deployment: Deployment): deployment is OperatorDeployment {
+  return deployment.trust !== undefined;
+}
+
+/** @throws QuorateError `invalid-config` if the keys are in the configuration of nats-server. `what` needs operator mode. */
+export function inOperatorMode(deployment: Deployment, what: string): OperatorDeployment {
+  if (isOperatorMode(deployment)) return deployment;
+  throw new QuorateError('invalid-config', `${what} needs NATS's operator mode, and this deployment has static keys`, {
+    remedy: 'Move the deployment to operator mode: docs/security.md, "From static keys to operator mode".',
+  });
+}
 
 /** Only the newest revocations are kept, for information: a key without an identity cannot connect in any case. */
 const revocationsMax = 10_000;
@@ -59,7 +107,7 @@ const enrolmentsMax = 1_000;
 export const registrarName = 'registrar';
 
 export function serversOf({ hosts, port }: Pick<Deployment, 'hosts' | 'port'>): readonly string[] {
-  return hosts.map((host) => `tls://${host.includes(':') ? `[${host}]` : host}:${port}`);
+  return hosts.map((host) => `tls://${hostAndPort(plainHost(host), port)}`);
 }
 
 export function identityOf(deployment: Deployment, role: ManagedRole, name: string): Identity | undefined {
@@ -168,11 +216,12 @@ export function principalsOf(
   return [...known, ...enrolling];
 }
 
-function principalOf({ role, name, access }: Identity): Principal {
+export function principalOf({ role, name, access }: Pick<Identity, 'role' | 'name' | 'access'>): Principal {
   return role === 'operator' ? { role, name, access: access ?? 'read-only' } : { role, name };
 }
 
-function known(deployment: Deployment, role: ManagedRole, name: string): Identity {
+/** @throws QuorateError `not-found` */
+export function known(deployment: Deployment, role: ManagedRole, name: string): Identity {
   const identity = identityOf(deployment, role, name);
   if (identity !== undefined) return identity;
   throw new QuorateError('not-found', `there is no ${role} ${name}`, { remedy: 'See `quorate auth list`.' });

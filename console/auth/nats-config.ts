@@ -1,7 +1,8 @@
-/** Writes the configuration of nats-server from the record of a deployment. Pure. */
+/** Writes the configuration of nats-server from the record of a deployment with static keys. Pure. */
 import { permissionsOf, speakerOf } from '../../messaging/nats/permissions.js';
 import { isLoopback } from '../../messaging/nats/security.js';
 import { type Deployment, principalsOf } from './deployment.js';
+import { hostAndPort } from './host.js';
 
 export const fileNames = {
   server: 'nats-server.conf',
@@ -15,34 +16,42 @@ export const fileNames = {
 /** Port for connections between NATS servers. */
 const clusterPort = 6222;
 
+export const limitLines = [
+  'max_payload: 1MB',
+  '# Unread data of one client; a client that falls further behind is disconnected.',
+  'max_pending: 64MB',
+] as const;
+
+/** A `tls` block with the files in `folder`. */
+export function tlsLines(folder: string, further: readonly string[] = []): readonly string[] {
+  const at = (name: string): string => JSON.stringify(`${folder}/${name}`);
+  const lines = [
+    `cert_file: ${at(fileNames.certificate)}`,
+    `key_file: ${at(fileNames.privateKey)}`,
+    `ca_file: ${at(fileNames.authority)}`,
+    ...further,
+    'timeout: 5',
+  ];
+  return ['tls {', ...lines.map((line) => `  ${line}`), '}'];
+}
+
 /**
  * The main configuration file. It is written once and then belongs to the operator. All hosts use the same file, because a server
  * ignores the route to itself.
  */
 export function serverConfiguration({ cluster, hosts, port }: Deployment, folder: string): string {
-  const at = (name: string): string => JSON.stringify(`${folder}/${name}`);
-  const tls = [
-    `cert_file: ${at(fileNames.certificate)}`,
-    `key_file: ${at(fileNames.privateKey)}`,
-    `ca_file: ${at(fileNames.authority)}`,
-  ];
-  const routes = hosts.map((host) => `    "nats-route://${host.includes(':') ? `[${host}]` : host}:${clusterPort}"`);
+  const routes = hosts.map((host) => `    "nats-route://${hostAndPort(host, clusterPort)}"`);
   return [
     `# The NATS servers of the Quorate cluster ${cluster}: made by \`quorate auth init\`, and yours to change.`,
     '# After a change: nats-server --signal reload=PID, or systemctl reload nats-server.',
     // A server for this machine alone listens only on the loopback address.
     hosts.length === 1 && isLoopback(hosts[0] ?? '')
-      ? `listen: ${JSON.stringify(`${hosts[0]}:${port}`)}`
+      ? `listen: ${JSON.stringify(hostAndPort(hosts[0] ?? '', port))}`
       : `port: ${port}`,
-    `pid_file: ${at(fileNames.pid)}`,
-    'max_payload: 1MB',
-    '# Unread data of one client; a client that falls further behind is disconnected.',
-    'max_pending: 64MB',
+    `pid_file: ${JSON.stringify(`${folder}/${fileNames.pid}`)}`,
+    ...limitLines,
     '',
-    'tls {',
-    ...tls.map((line) => `  ${line}`),
-    '  timeout: 5',
-    '}',
+    ...tlsLines(folder),
     '',
     '# Who may connect, and what each may do: rewritten by `quorate auth`. All others are refused.',
     'accounts {',
@@ -56,11 +65,7 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
           `  name: ${JSON.stringify(`quorate-${cluster}`)}`,
           `  port: ${clusterPort}`,
           '  # Each server of this cluster must show a certificate of this authority.',
-          '  tls {',
-          ...tls.map((line) => `    ${line}`),
-          '    verify: true',
-          '    timeout: 5',
-          '  }',
+          ...tlsLines(folder, ['verify: true']).map((line) => `  ${line}`),
           '  routes: [',
           ...routes,
           '  ]',

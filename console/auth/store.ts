@@ -1,20 +1,22 @@
 /**
- * The folder of `quorate auth`: the deployment's record, the seeds, the authority, and the folder `nats/` for the hosts of the
- * NATS servers. Files are replaced as a whole, by one process at a time.
+ * The folder of `quorate auth`: the deployment's record, the keys, the authority, and the files for the hosts of the NATS
+ * servers. Files are replaced as a whole, by one process at a time.
  */
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, validate } from '../../messaging/errors.js';
+import { writeSecretFile } from '../../messaging/nats/creds.js';
 import { createKeyPair } from '../../messaging/nats/nkeys.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
 import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
-import { makeAuthority, makeServerCertificate } from './certificate.js';
+import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
 import {
   type Deployment,
   deploymentSchema,
   type Identity,
+  isOperatorMode,
   registrarName,
   withIdentity,
   withoutExpired,
@@ -50,45 +52,60 @@ export class AuthStore {
     return join(this.directory, 'seeds', `${role}-${name}.seed`);
   }
 
-  /** @throws QuorateError `already-exists` if the folder already has a deployment. */
-  create({ natsFolder, now, ...given }: NewDeployment): void {
-    if (existsSync(this.#recordFile))
+  /** In operator mode, the file with the JWT and the seed. */
+  credsFile({ role, name }: { readonly role: Identity['role'] | 'system'; readonly name: string }): string {
+    return join(this.directory, 'creds', `${role}-${name}.creds`);
+  }
+
+  exists(): boolean {
+    return existsSync(this.#recordFile);
+  }
+
+  /** Begins a deployment with its certificate authority. @throws QuorateError `already-exists` if the folder has one. */
+  createAuthority(cluster: string, now: number): void {
+    if (this.exists())
       throw new QuorateError('already-exists', `${this.directory} holds a deployment already`, {
         remedy: 'Choose another folder with --dir; `quorate auth list` shows who is in this one.',
       });
-    for (const folder of [this.directory, join(this.directory, 'seeds'), this.natsFolder])
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-    const authority = makeAuthority(authorityName(given.cluster), now);
-    this.#write(this.#authorityKeyFile, authority.privateKey);
-    this.#write(this.authorityFile, authority.certificate);
+    const authority = makeAuthority(authorityName(cluster), now);
+    this.write(this.#authorityKeyFile, authority.privateKey);
+    this.write(this.authorityFile, authority.certificate);
+  }
+
+  authority(cluster: string): Certificate & { readonly name: string } {
+    return {
+      name: authorityName(cluster),
+      certificate: read(this.authorityFile),
+      privateKey: read(this.#authorityKeyFile),
+    };
+  }
+
+  /** Creates a deployment with static keys. @throws QuorateError `already-exists` */
+  create({ natsFolder, now, ...given }: NewDeployment): void {
+    this.createAuthority(given.cluster, now);
     const empty: Deployment = { version: 1, ...given, identities: [], revoked: [], enrolments: [] };
     this.renewCertificate(empty, now);
-    this.#write(join(this.natsFolder, fileNames.server), serverConfiguration(empty, natsFolder ?? this.natsFolder));
+    this.write(join(this.natsFolder, fileNames.server), serverConfiguration(empty, natsFolder ?? this.natsFolder));
     const registrar = {
       role: 'registrar',
       name: registrarName,
       publicKey: this.newSeed('registrar', registrarName),
       createdAt: now,
     } as const;
-    this.#save(withIdentity(empty, registrar));
+    this.save(withIdentity(empty, registrar));
   }
 
   /** Renews the certificate of the NATS servers, for the hosts in the deployment. */
   renewCertificate({ cluster, hosts }: Pick<Deployment, 'cluster' | 'hosts'>, now: number): void {
-    const authority = {
-      name: authorityName(cluster),
-      certificate: read(this.authorityFile),
-      privateKey: read(this.#authorityKeyFile),
-    };
-    const server = makeServerCertificate(authority, hosts, now);
-    this.#write(join(this.natsFolder, fileNames.privateKey), server.privateKey);
-    this.#write(join(this.natsFolder, fileNames.certificate), server.certificate);
+    const server = makeServerCertificate(this.authority(cluster), hosts, now);
+    this.write(join(this.natsFolder, fileNames.privateKey), server.privateKey);
+    this.write(join(this.natsFolder, fileNames.certificate), server.certificate);
   }
 
   /** Creates a key pair, replaces the stored seed, and returns the public key. */
   newSeed(role: Identity['role'], name: string): string {
     const pair = createKeyPair();
-    this.#write(this.seedFile({ role, name }), `${pair.seed}\n`);
+    this.write(this.seedFile({ role, name }), `${pair.seed}\n`);
     return pair.publicKey;
   }
 
@@ -102,7 +119,7 @@ export class AuthStore {
 
   /** @throws QuorateError `invalid-config` if there is no record, or it cannot be read. */
   read(): Deployment {
-    const remedy = 'Name the folder that `quorate auth init` made with --dir.';
+    const remedy = 'Name the folder that `quorate deploy plan` or `quorate auth init` made with --dir.';
     const text = readTextFile(this.#recordFile, { remedy });
     let found: unknown;
     try {
@@ -124,16 +141,18 @@ export class AuthStore {
     const unlock = await this.#lock();
     try {
       const changed = withoutExpired(await make(this.read()), now);
-      this.#save(changed);
+      this.save(changed);
       return changed;
     } finally {
       unlock();
     }
   }
 
-  #save(deployment: Deployment): void {
-    this.#write(this.#recordFile, `${JSON.stringify(deployment, null, 2)}\n`);
-    this.#write(join(this.natsFolder, fileNames.accounts), accountsConfiguration(deployment));
+  /** For a new deployment; afterwards use `change`. */
+  save(deployment: Deployment): void {
+    this.write(this.#recordFile, `${JSON.stringify(deployment, null, 2)}\n`);
+    if (isOperatorMode(deployment)) return;
+    this.write(join(this.natsFolder, fileNames.accounts), accountsConfiguration(deployment));
   }
 
   get #recordFile(): string {
@@ -144,12 +163,14 @@ export class AuthStore {
     return join(this.directory, 'ca.key');
   }
 
-  /** Writes a new file and renames it, so that its mode applies, even if more users could read the old file. */
-  #write(path: string, text: string): void {
-    const beside = `${path}.${process.pid}`;
-    rmSync(beside, { force: true });
-    writeFileSync(beside, text, { mode: secretMode, flag: 'wx', flush: true });
-    renameSync(beside, path);
+  /** Replaces a file, which only its owner can read, and creates its folders. @throws QuorateError `invalid-config` */
+  write(path: string, text: string): void {
+    try {
+      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      writeSecretFile(path, text);
+    } catch (error) {
+      throw unwritable(path, error);
+    }
   }
 
   async #lock(): Promise<() => void> {

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
 import { shellWord } from '../text/shell-word.js';
 import { readTextFile } from '../text/text-file.js';
+import { formatCreds, parseCreds } from './creds.js';
 import { publicKeyOf } from './nkeys.js';
 
 export interface TlsFiles {
@@ -56,11 +57,8 @@ export function readSeed(path: string): string {
 
 /** @throws QuorateError `invalid-config` where the file does not hold a JWT and a seed, each between its markers. */
 export function readCreds(path: string): string {
-  const text = readTextFile(path, { what: 'the credentials file' });
-  const parts = [...text.matchAll(/^\s*-{3,}BEGIN [^\n]*-{3,}\s*\n\s*(\S+)\s*\n\s*-{3,}END [^\n]*-{3,}/gm)];
-  const [jwt, seed] = parts.map(([, inside = '']) => inside);
-  if (jwt?.startsWith('eyJ') === true && seed !== undefined && publicKeyOf(seed) !== null)
-    return `-----BEGIN NATS USER JWT-----\n${jwt}\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`;
+  const creds = parseCreds(readTextFile(path, { what: 'the credentials file' }));
+  if (creds !== null) return formatCreds(creds);
   throw new QuorateError('invalid-config', `${path} is not a creds file: it must contain a JWT and then a seed`, {
     remedy: 'Use a file from `nsc generate creds`. For a file with only a seed, use --nkey-seed-file.',
   });

@@ -8,8 +8,9 @@ export interface KeyPair {
   readonly seed: string;
 }
 
-export function createKeyPair(): KeyPair {
-  const pair = nkeys.createUser();
+/** The keys of accounts begin with A, those of NATS operators with O. */
+export function createKeyPair(kind: 'user' | 'account' | 'operator' = 'user'): KeyPair {
+  const pair = { user: nkeys.createUser, account: nkeys.createAccount, operator: nkeys.createOperator }[kind]();
   return { publicKey: pair.getPublicKey(), seed: new TextDecoder().decode(pair.getSeed()) };
 }
 
@@ -19,6 +20,19 @@ export function publicKeyOf(seed: string): string | null {
     return nkeys.fromSeed(new TextEncoder().encode(seed.trim())).getPublicKey();
   } catch {
     return null;
+  }
+}
+
+/** Returns the signature in base64url. */
+export function signText(seed: string, text: string): string {
+  return Buffer.from(nkeys.fromSeed(Buffer.from(seed)).sign(Buffer.from(text))).toString('base64url');
+}
+
+export function isSignedBy(publicKey: string, text: string, signature: string): boolean {
+  try {
+    return nkeys.fromPublic(publicKey).verify(Buffer.from(text), Buffer.from(signature, 'base64url'));
+  } catch {
+    return false;
   }
 }
 

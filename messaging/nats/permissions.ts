@@ -37,7 +37,7 @@ interface Rule {
 }
 
 /** Roles, with operators split by their access. */
-type Speaker = Exclude<Role, 'operator'> | OperatorAccess;
+export type Speaker = Exclude<Role, 'operator'> | OperatorAccess;
 
 export type SubjectName = Exclude<keyof Subjects, 'cluster'>;
 
@@ -46,8 +46,11 @@ const anyone = '*';
 /** API verbs that controllers send to each other. */
 const verbsOfControllers: readonly ApiVerb[] = ['status.get', 'model.hash'];
 
-/** The registrar records new and revoked keys in the model, because controllers check routers there too. */
-const verbsOfRegistrar: readonly ApiVerb[] = ['model.get', 'model.create', 'model.update'];
+/**
+ * The registrar is `quorate auth`. It records the tokens and revocations of routers in the model, because controllers check
+ * routers there too, and asks the controllers before it takes a key from one of them.
+ */
+const verbsOfRegistrar: readonly ApiVerb[] = ['model.get', 'model.list', 'model.create', 'model.update', 'status.get'];
 
 const allVerbs = Object.keys(apiVerbs) as readonly ApiVerb[];
 export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter((verb) => !apiVerbs[verb].changes);
@@ -172,19 +175,65 @@ const service: Rule = {
   subscribe: { controller: () => ['$SRV.>'] },
 };
 
+/** Only in operator mode, where the controllers answer enrolments, and a router sends its next key in the same way. */
+const signing: Rule = {
+  publish: {
+    router: (subjects, name) => [subjects.enrolment(name)],
+    controller: (subjects) => [`${subjects.inbox('enrolment', anyone)}.>`],
+  },
+  subscribe: { controller: (subjects) => [subjects.enrolment(anyone)] },
+};
+
+/** `static`: the keys are in the configuration of nats-server. `operator`: they are JWTs of NATS's operator mode. */
+export type KeyMode = (typeof keyModes)[number];
+export const keyModes = ['static', 'operator'] as const;
+
 export function speakerOf(principal: Principal): Speaker {
   return principal.role === 'operator' ? principal.access : principal.role;
 }
 
 /** The permissions that `principal` needs in `cluster`, and no others; sorted, each once. */
-export function permissionsOf(cluster: string, principal: Principal): Permissions {
+export function permissionsOf(cluster: string, principal: Principal, mode: KeyMode = 'static'): Permissions {
   const subjects = subjectPatternsOf(cluster);
   const speaker = speakerOf(principal);
   const gather = (side: 'publish' | 'subscribe'): readonly string[] => {
-    const found = [...Object.values(rules), service].flatMap(
+    const found = [...Object.values(rules), service, ...(mode === 'operator' ? [signing] : [])].flatMap(
       (rule) => rule[side][speaker]?.(subjects, principal.name) ?? [],
     );
     return [...new Set(found)].sort((a, b) => (a < b ? -1 : 1));
   };
   return { publish: gather('publish'), subscribe: gather('subscribe') };
+}
+
+/**
+ * The permissions of a whole role, for a scoped signing key: NATS replaces `{{name()}}` by the name of each user. A template
+ * cannot name a queue group, so the subject is allowed with any group.
+ */
+export function templateOf(cluster: string, speaker: Speaker): Permissions {
+  // A valid name that no subject contains otherwise, whatever the cluster is called.
+  const name = cluster === 'NAME' ? 'NAME2' : 'NAME';
+  const isOperator = speaker === 'admin' || speaker === 'read-only';
+  const { publish, subscribe } = permissionsOf(
+    cluster,
+    isOperator ? { role: 'operator', name, access: speaker } : { role: speaker, name },
+    'operator',
+  );
+  const general = (permission: string): string =>
+    (permission.split(' ')[0] ?? '')
+      .split('.')
+      .map((token) => (token === name ? '{{name()}}' : token))
+      .join('.');
+  return { publish: publish.map(general), subscribe: subscribe.map(general) };
+}
+
+/** The permissions of the link of a leaf node: those of its routers and their tokens, and no others. */
+export function linkPermissionsOf(cluster: string, routers: readonly string[]): Permissions {
+  const all = routers.flatMap((name) => [
+    permissionsOf(cluster, { role: 'router', name }, 'operator'),
+    permissionsOf(cluster, { role: 'enrolment', name }),
+  ]);
+  return {
+    publish: [...new Set(all.flatMap(({ publish }) => publish))],
+    subscribe: [...new Set(all.flatMap(({ subscribe }) => subscribe))],
+  };
 }

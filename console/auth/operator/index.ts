@@ -1,0 +1,9 @@
+/**
+ * Deployments in NATS's operator mode. The NATS servers trust one operator, and hold no list of users: a user is a JWT, signed
+ * by the signing key of its role, whose scope in the account holds the permissions. Adding a user therefore needs no server.
+ * Only a revocation does: it is a new JWT of the account, which is pushed to the servers over NATS (`push.ts`).
+ */
+export { isOperatorMode } from '../deployment.js';
+export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
+export { addIdentity, controllerFiles } from './identities.js';
+export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -1,0 +1,56 @@
+/** Creds files, as `nsc` writes them: the JWT of a user, and the seed of its key. Nothing here verifies a JWT; NATS does. */
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import * as z from 'zod';
+import { publicKeyOf } from './nkeys.js';
+
+export interface Creds {
+  readonly jwt: string;
+  readonly seed: string;
+}
+
+export function formatCreds({ jwt, seed }: Creds): string {
+  return `-----BEGIN NATS USER JWT-----\n${jwt}\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`;
+}
+
+/** Null if the text does not hold a JWT and then a seed, each between its markers. */
+export function parseCreds(text: string): Creds | null {
+  const parts = [...text.matchAll(/^\s*-{3,}BEGIN [^\n]*-{3,}\s*\n\s*(\S+)\s*\n\s*-{3,}END [^\n]*-{3,}/gm)];
+  const [jwt, seed] = parts.map(([, inside = '']) => inside);
+  return jwt?.startsWith('eyJ') === true && seed !== undefined && publicKeyOf(seed) !== null ? { jwt, seed } : null;
+}
+
+const userClaimsSchema = z.object({
+  name: z.string().default(''),
+  /** Public key of the user. */
+  sub: z.string(),
+  /** Public key that signed the JWT. */
+  iss: z.string(),
+  /** Seconds since 1970. */
+  iat: z.number(),
+  nats: z.object({ issuer_account: z.string().optional() }),
+});
+export type UserClaims = z.infer<typeof userClaimsSchema>;
+
+/** The claims of a JWT, or of the JWT in the text of a creds file; null if there are none. */
+export function userClaimsOf(text: string): UserClaims | null {
+  const payload = /eyJ[\w-]+\.([\w-]+)\.[\w-]+/.exec(text)?.[1] ?? '';
+  try {
+    return userClaimsSchema.parse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8')));
+  } catch {
+    return null;
+  }
+}
+
+/** When the JWT in a creds file was issued, in milliseconds since 1970; null if the text holds none. */
+export function issuedAtOf(text: string): number | null {
+  const claims = userClaimsOf(text);
+  return claims === null ? null : claims.iat * 1_000;
+}
+
+/** Writes a new file and renames it, so that readers never see half of it, and only its owner can read it. */
+export function writeSecretFile(path: string, text: string): void {
+  const beside = `${path}.${process.pid}`;
+  rmSync(beside, { force: true });
+  writeFileSync(beside, text, { mode: 0o600, flag: 'wx', flush: true });
+  renameSync(beside, path);
+}

@@ -1,0 +1,56 @@
+/** Clustered nats-servers in operator mode, with the files that `quorate auth` makes, on 127.0.0.1, 127.0.0.2 and so on. */
+import { createServer } from 'node:net';
+import path from 'node:path';
+import { serversOf } from '../../console/auth/deployment.js';
+import { createOperatorDeployment, natsHostFiles } from '../../console/auth/operator/index.js';
+import { writeFiles } from '../../console/auth/operator/server-files.js';
+import { AuthStore } from '../../console/auth/store.js';
+import { toolPath } from './checkout.js';
+import { type RunningProcess, startProcess } from './process.js';
+import { temporaryDirectory } from './temporary-directory.js';
+
+export interface OperatorServers {
+  readonly store: AuthStore;
+  readonly urls: readonly string[];
+  /** By host; `start` replaces an entry. */
+  readonly running: Map<string, RunningProcess>;
+  /** Starts the server of a host, at first with new files. */
+  start(host: string): Promise<void>;
+}
+
+/** Other systems have only one loopback address. */
+export const hasLoopbackHosts = process.platform === 'linux';
+
+export async function freePorts(count: number): Promise<readonly number[]> {
+  const servers = Array.from({ length: count }, () => createServer());
+  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))));
+  const ports = servers.map((server) => server.address()).map((at) => (typeof at === 'object' ? (at?.port ?? 0) : 0));
+  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  return ports;
+}
+
+export async function startFromFolder(folder: string, program = toolPath('nats-server')): Promise<RunningProcess> {
+  const running = await startProcess(program, ['-c', path.join(folder, 'nats-server.conf')]);
+  await running.waitForLog('Server is ready');
+  return running;
+}
+
+export async function startOperatorServers(cluster: string, count: number, program?: string): Promise<OperatorServers> {
+  const root = temporaryDirectory('operator-mode');
+  const store = new AuthStore(path.join(root, 'auth'));
+  const hosts = Array.from({ length: count }, (_, index) => `127.0.0.${index + 1}`);
+  const [port, clusterPort, leafPort] = await freePorts(3);
+  const given = { cluster, hosts, port, clusterPort, leafPort, now: Date.now() };
+  const deployment = await createOperatorDeployment(store, given);
+  const running = new Map<string, RunningProcess>();
+  const start = async (host: string): Promise<void> => {
+    const folder = path.join(root, host);
+    if (!running.has(host)) {
+      const { files, state } = natsHostFiles(store, { host, folder, stateFolder: folder }, Date.now());
+      writeFiles(store, folder, [...files, ...state]);
+    }
+    running.set(host, await startFromFolder(folder, program));
+  };
+  await Promise.all(hosts.map(start));
+  return { store, urls: serversOf(deployment), running, start };
+}
