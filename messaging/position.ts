@@ -52,6 +52,10 @@ export function comparable(one: Position, other: Position): boolean {
   return one.indexType === other.indexType && relateTimelines(one.timeline, other.timeline) === 'same';
 }
 
+export function isSamePosition(one: Position, other: Position): boolean {
+  return comparable(one, other) && one.index === other.index;
+}
+
 /** Reads what {@link formatPosition} wrote; null for any other text. */
 export function parsePosition(text: string): { indexType: IndexType; index: number; epoch: number } | null {
   const [, type, index, epoch] = /^([rl])(\d{1,15})@(\d{1,9})$/.exec(text) ?? [];

@@ -327,6 +327,9 @@ class NatsRouterClient implements RouterClient {
       case 'replace':
         for (const change of this.#model.replace(effect.entities, effect.position, effect.part)) this.#tell(change);
         return;
+      case 'continue':
+        for (const change of this.#model.continueAt(effect.position, effect.changes, effect.part)) this.#tell(change);
+        return;
       case 'advance':
         this.#model.advance(effect.position);
         return;
@@ -343,7 +346,8 @@ class NatsRouterClient implements RouterClient {
           ...effect.heartbeat,
           entities: this.#model.size,
           counters: this.#counters,
-          report: effect.reports ? this.#model.report() : undefined,
+          report: effect.reports === 'sha256' ? this.#model.report() : undefined,
+          sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
         });
         return;
       case 'timer':
@@ -435,6 +439,7 @@ function emptyCounters(): Record<RouterCounter | 'handlerErrors', number> {
     bufferOverflows: 0,
     changesFetched: 0,
     resyncs: 0,
+    continuations: 0,
     pageRestarts: 0,
     syncRetries: 0,
     targetsGivenUp: 0,

@@ -3,15 +3,16 @@
  * what arrived and return what to do. Only one request is outstanding at a time.
  *
  * `held` is the position of the router's model, `target` the furthest position that the router has heard of. While they differ,
- * the router requests the changes between them if both are in one timeline, otherwise the whole model in pages. Live changes that
- * arrive meanwhile wait in `buffer` until the changes before them have been applied.
+ * the router requests the changes between them if both are in one timeline, otherwise the model. The answer to that is the
+ * difference if the new timeline began exactly at `held`, otherwise the whole model in pages. Live changes that arrive meanwhile
+ * wait in `buffer` until the changes before them have been applied.
  */
-import { comparable, type Position, relate, relateTimelines, type Timeline } from '../position.js';
+import { comparable, isSamePosition, type Position, relate, relateTimelines, type Timeline } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
-import type { SyncReply, SyncRequest } from '../schemas/router.js';
+import type { EntityDifference, SyncReply, SyncRequest } from '../schemas/router.js';
 import { type ChangeBuffer, noChanges } from './change-buffer.js';
 import { routerLimits as limits } from './limits.js';
-import { contains, type Part, partAfter, partOf } from './part.js';
+import { contains, type Part, partAfter, partAfterAll, partOf } from './part.js';
 
 export interface Follow {
   /** Id of a router that wants only its own part of the model; null: the whole model. */
@@ -46,6 +47,8 @@ interface ModelSync extends Asking {
   readonly olderReplies: number;
   /** The oldest position that is of use: a change at this position made the router ask for the model. */
   readonly atLeast: Position | null;
+  /** Set once a difference could not be applied, so that the router is not offered it again. */
+  readonly needsPages?: true;
 }
 type Sync = ChangesSync | ModelSync;
 
@@ -66,6 +69,7 @@ export type FollowCounter =
   | 'bufferOverflows'
   | 'changesFetched'
   | 'resyncs'
+  | 'continuations'
   | 'pageRestarts'
   | 'syncRetries'
   | 'targetsGivenUp'
@@ -91,6 +95,13 @@ export type FollowEffect =
   | {
       readonly effect: 'replace';
       readonly entities: readonly Entity[];
+      readonly position: Position;
+      readonly part: Part | null;
+    }
+  /** The model continues on a new timeline. All changes are applied in one step. */
+  | {
+      readonly effect: 'continue';
+      readonly changes: readonly EntityDifference[];
       readonly position: Position;
       readonly part: Part | null;
     }
@@ -205,6 +216,8 @@ export function onSyncReply(follow: Follow, request: number, outcome: SyncOutcom
       return sync.what === 'changes' ? onChangesReply(follow, sync, outcome, out) : badReply(follow, sync, out);
     case 'model':
       return sync.what === 'model' ? onPage(follow, sync, outcome, out) : badReply(follow, sync, out);
+    case 'difference':
+      return sync.what === 'model' ? onDifference(follow, sync, outcome, out) : badReply(follow, sync, out);
   }
 }
 
@@ -259,7 +272,7 @@ function giveUp(follow: Follow, out: FollowEffects): Follow {
 }
 
 function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'model' }, out: FollowEffects): Follow {
-  if (sync.pages !== null && !samePlace(sync.pages.position, reply.position)) {
+  if (sync.pages !== null && !isSamePosition(sync.pages.position, reply.position)) {
     return beginModel(counted(follow, 'pageRestarts', out), sync, out);
   }
   if (sync.pages === null) {
@@ -281,13 +294,30 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
     };
     return ask(follow, { ...sync, attempt: 0, olderReplies: 0, pages }, out);
   }
-  const taken = drain(
-    take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply.position, out),
-    out,
-  );
-  if (reached(taken)) return { ...taken, target: null };
-  const within = taken.held !== null && taken.target !== null && comparable(taken.held, taken.target);
-  return within ? startChanges(taken, 0, out) : startModel(taken, 0, out);
+  return catchUp(take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply.position, out), out);
+}
+
+function onDifference(
+  follow: Follow,
+  sync: ModelSync,
+  { from, position, changes }: SyncReply & { what: 'difference' },
+  out: FollowEffects,
+): Follow {
+  const { held } = follow;
+  const fits =
+    held !== null && isSamePosition(held, from) && relateTimelines(held.timeline, position.timeline) === 'newer';
+  const part = follow.part === null ? null : partAfterAll(follow.part, changes);
+  if (!fits || (part === null && follow.part !== null)) return ask(follow, { ...sync, needsPages: true }, out);
+  out.push({ effect: 'count', counter: 'continuations' }, { effect: 'continue', changes, position, part });
+  return catchUp({ ...raise(follow, position), held: position, part, sync: null }, out);
+}
+
+/** After the router has taken over a position, applies the waiting changes and requests those that are still missing. */
+function catchUp(follow: Follow, out: FollowEffects): Follow {
+  const drained = drain(follow, out);
+  if (reached(drained)) return { ...drained, target: null };
+  const within = drained.held !== null && drained.target !== null && comparable(drained.held, drained.target);
+  return within ? startChanges(drained, 0, out) : startModel(drained, 0, out);
 }
 
 /**
@@ -449,11 +479,16 @@ function ask(follow: Follow, sync: Sync, out: FollowEffects): Follow {
         cursor: sync.pages?.cursor ?? null,
         ...(follow.own === null ? {} : { scope: 'own' as const }),
         ...(sync.atLeast === null ? {} : { atLeast: sync.atLeast }),
+        ...(held !== null && mayContinue(held, follow.target, sync) ? { from: held } : {}),
       },
       controller: sync.pages?.controller ?? null,
     });
   }
   return { ...follow, requests: request, sync: { ...sync, request } };
+}
+
+function mayContinue(held: Position, target: Position | null, { pages, needsPages }: ModelSync): boolean {
+  return pages === null && needsPages !== true && target !== null && !comparable(held, target);
 }
 
 function retry(follow: Follow, sync: Sync, floorMs: number, out: FollowEffects): Follow {
@@ -480,10 +515,6 @@ function counted(follow: Follow, counter: FollowCounter, out: FollowEffects): Fo
 function conflict(follow: Follow, known: Timeline, claimed: Timeline, out: FollowEffects): Follow {
   out.push({ effect: 'count', counter: 'conflicts' }, { effect: 'conflict', known, claimed });
   return follow;
-}
-
-function samePlace(one: Position, other: Position): boolean {
-  return comparable(one, other) && one.index === other.index;
 }
 
 function retryAfterMs(details: Readonly<Record<string, unknown>> | undefined): number {

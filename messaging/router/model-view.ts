@@ -1,9 +1,10 @@
 /** The router's copy of the model in memory. The client changes it; applications read it through {@link ModelView}. */
 
 import { entitiesSha256 } from '../entity-hash.js';
+import { RunningSum } from '../entity-sum.js';
 import type { Position } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
-import type { ModelReport } from '../schemas/router.js';
+import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
 import { frozen } from './frozen.js';
 import { contains, type Part } from './part.js';
 
@@ -32,7 +33,7 @@ export interface RouterChange {
   readonly position: Position;
   /**
    * `event`: received as it was published. `sync`: fetched because the event was missed. `model`: found by comparing with a newly
-   * fetched model; several changes to one entity then appear as one.
+   * fetched or restored model; several changes to one entity then appear as one.
    */
   readonly source: 'event' | 'sync' | 'model';
 }
@@ -43,6 +44,8 @@ export class RouterModel implements ModelView {
   #position: Position | null = null;
   #part: Part | null = null;
   #entitiesSha256: string | undefined;
+  /** Undefined until the sum is first asked for. */
+  #sum: RunningSum | undefined;
 
   get size(): number {
     return this.#size;
@@ -70,25 +73,37 @@ export class RouterModel implements ModelView {
    * @param part the part after the change; null where the whole model is held
    */
   apply(change: ModelChange, source: RouterChange['source'], part: Part | null): readonly RouterChange[] {
-    const { type, entity, position } = frozen(change);
-    this.#position = position;
+    return this.#applyAll([change], change.position, source, part);
+  }
+
+  /** Continues on a new timeline, with the entities that differ there. */
+  continueAt(position: Position, changes: readonly EntityDifference[], part: Part | null): readonly RouterChange[] {
+    return this.#applyAll(changes, position, 'model', part);
+  }
+
+  #applyAll(
+    given: readonly EntityDifference[],
+    position: Position,
+    source: RouterChange['source'],
+    part: Part | null,
+  ): readonly RouterChange[] {
+    this.#position = frozen(position);
     const isSamePart = part === this.#part;
     this.#part = part;
-    if (part === null) {
-      if (type === 'deleted') this.#delete(entity);
-      else this.#put(entity);
-      return [{ type, entity, position, source }];
-    }
     const changes: RouterChange[] = [];
-    const held = this.get(entity.kind, entity.id);
-    if (type !== 'deleted' && contains(part, entity)) {
-      this.#put(entity);
-      changes.push({ type: held === undefined ? 'created' : 'updated', entity, position, source });
-    } else if (held !== undefined) {
-      this.#delete(entity);
-      changes.push({ type: 'deleted', entity: type === 'deleted' ? entity : held, position, source });
+    for (const { type, entity } of given) {
+      const held = this.get(entity.kind, entity.id);
+      if (type !== 'deleted' && (part === null || contains(part, entity))) {
+        this.#put(frozen(entity));
+        const typeInPart = held === undefined ? 'created' : 'updated';
+        changes.push({ type: part === null ? type : typeInPart, entity, position, source });
+      } else if (held !== undefined || part === null) {
+        this.#delete(entity);
+        const last = type === 'deleted' || held === undefined ? frozen(entity) : held;
+        changes.push({ type: 'deleted', entity: last, position, source });
+      }
     }
-    if (isSamePart) return changes;
+    if (isSamePart || part === null) return changes;
     for (const left of [...this.#entities()].filter((each) => !contains(part, each))) {
       this.#delete(left);
       changes.push({ type: 'deleted', entity: left, position, source });
@@ -107,6 +122,7 @@ export class RouterModel implements ModelView {
     this.#kinds = new Map();
     this.#size = 0;
     this.#entitiesSha256 = undefined;
+    this.#sum = undefined;
     this.#position = frozen(position);
     this.#part = part;
     const changes: RouterChange[] = [];
@@ -132,6 +148,13 @@ export class RouterModel implements ModelView {
     return { position: this.#position, entitiesSha256: this.#entitiesSha256 };
   }
 
+  /** Position and checksum of the view. Only the first call reads all entities. */
+  sum(): ModelSum | undefined {
+    if (this.#position === null) return undefined;
+    this.#sum ??= new RunningSum(this.#entities());
+    return { position: this.#position, entitiesSum: this.#sum.read() };
+  }
+
   *#entities(): Generator<Entity> {
     for (const ofKind of this.#kinds.values()) yield* ofKind.values();
   }
@@ -140,13 +163,19 @@ export class RouterModel implements ModelView {
     this.#entitiesSha256 = undefined;
     const ofKind = this.#kinds.get(entity.kind) ?? new Map<string, Entity>();
     this.#kinds.set(entity.kind, ofKind);
-    if (!ofKind.has(entity.id)) this.#size += 1;
+    const held = ofKind.get(entity.id);
+    if (held === undefined) this.#size += 1;
+    else this.#sum?.remove(held);
+    this.#sum?.add(entity);
     ofKind.set(entity.id, entity);
   }
 
   #delete(entity: Entity): void {
     const ofKind = this.#kinds.get(entity.kind);
-    if (ofKind?.delete(entity.id) !== true) return;
+    const held = ofKind?.get(entity.id);
+    if (ofKind === undefined || held === undefined) return;
+    ofKind.delete(entity.id);
+    this.#sum?.remove(held);
     this.#entitiesSha256 = undefined;
     this.#size -= 1;
     if (ofKind.size === 0) this.#kinds.delete(entity.kind);

@@ -48,7 +48,7 @@ export function contains(part: Part, entity: Entity): boolean {
  * The part after a change; null if the change brings entities into it that the router does not have. If the part only shrinks,
  * the caller removes the entities that it no longer contains.
  */
-export function partAfter(part: Part, { type, entity }: ModelChange): Part | null {
+export function partAfter(part: Part, { type, entity }: Pick<ModelChange, 'type' | 'entity'>): Part | null {
   switch (entity.kind) {
     case 'router':
       return entity.id === part.router ? withSelf(part, type === 'deleted' ? null : entity) : part;
@@ -57,6 +57,11 @@ export function partAfter(part: Part, { type, entity }: ModelChange): Part | nul
     default:
       return part;
   }
+}
+
+/** Like {@link partAfter}, for several changes in any order. */
+export function partAfterAll(part: Part, changes: readonly Pick<ModelChange, 'type' | 'entity'>[]): Part | null {
+  return changes.reduce<Part | null>((before, change) => (before === null ? null : partAfter(before, change)), part);
 }
 
 function withSelf(part: Part, self: Entity | null): Part | null {

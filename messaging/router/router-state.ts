@@ -14,6 +14,7 @@ import { helloSoon, onHelloAnswered, sayHello, takeEndpoints } from './greeting.
 import { routerLimits as limits } from './limits.js';
 import {
   follow,
+  type ReportKind,
   type RouterEffect,
   type RouterInput,
   type RouterPhase,
@@ -43,7 +44,7 @@ export function initialState(settings: RouterSettings): RouterState {
       others: null,
     },
     session: null,
-    reportDue: false,
+    reportDue: null,
     endpoints: null,
     follow: initialFollowOf(settings, null),
     alerts: noAlerts,
@@ -66,7 +67,7 @@ export function reduce(
   step(turn, input);
   // Operations wait until the routers have moved to a new timeline, so report the new position before the next heartbeat is due.
   const { session } = turn.state;
-  if (session !== null && turn.out.some(({ effect }) => effect === 'replace'))
+  if (session !== null && turn.out.some(({ effect }) => effect === 'replace' || effect === 'continue'))
     timer(turn, 'heartbeat', 0, Math.min(session.heartbeatMs, limits.resyncedHeartbeatMs));
   const phase = phaseOf(turn.state);
   if (phase !== phaseOf(before)) turn.out.push({ effect: 'phase', phase });
@@ -112,7 +113,7 @@ function step(turn: Turn, input: RouterInput): void {
       });
       return;
     case 'direct':
-      if (input.direct.what === 'report') reportSoon(turn);
+      if (input.direct.what === 'report') reportSoon(turn, input.direct.sum === true ? 'sum' : 'sha256');
       else if (input.direct.what === 'reload' && turn.state.session !== null) follow(turn, following.reload);
       else helloSoon(turn);
       return;
@@ -165,7 +166,7 @@ function onDisconnected(turn: Turn): void {
     ...state,
     connected: false,
     session: null,
-    reportDue: false,
+    reportDue: null,
     hello: { ...state.hello, outstanding: false, due: null, attempt: 0, refusal: null, others: null },
     follow: following.pause(state.follow),
     alerts: { ...state.alerts, outstanding: false },
@@ -173,9 +174,9 @@ function onDisconnected(turn: Turn): void {
 }
 
 /** Spreads the answers over time, because all routers are asked at once. A repeated question adds no second answer. */
-function reportSoon(turn: Turn): void {
-  if (turn.state.session === null || turn.state.reportDue) return;
-  turn.state = { ...turn.state, reportDue: true };
+function reportSoon(turn: Turn, kind: ReportKind): void {
+  if (turn.state.session === null || turn.state.reportDue !== null) return;
+  turn.state = { ...turn.state, reportDue: kind };
   timer(turn, 'heartbeat', 0, limits.reportSpreadMs);
 }
 
@@ -196,7 +197,7 @@ function beat(turn: Turn): void {
     indexTypes: [...settings.indexTypes],
   };
   turn.out.push({ effect: 'heartbeat', heartbeat, reports: reportDue });
-  turn.state = { ...turn.state, reportDue: false };
+  turn.state = { ...turn.state, reportDue: null };
   timer(turn, 'heartbeat', session.heartbeatMs * 0.9, session.heartbeatMs * 1.1);
 }
 

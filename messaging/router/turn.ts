@@ -58,12 +58,14 @@ export interface RouterState {
   };
   /** Agreed at the last hello on this connection. */
   readonly session: Session | null;
-  /** The next heartbeat will include the hash of the router's model. */
-  readonly reportDue: boolean;
+  /** The checksum of the router's model that the next heartbeat will include, if any. */
+  readonly reportDue: ReportKind | null;
   readonly endpoints: EndpointList | null;
   readonly follow: following.Follow;
   readonly alerts: Alerts;
 }
+
+export type ReportKind = 'sha256' | 'sum';
 
 export interface Session {
   readonly controller: string;
@@ -115,7 +117,7 @@ export type RouterEffect =
   | {
       readonly effect: 'heartbeat';
       readonly heartbeat: Omit<Heartbeat, 'counters' | 'report'>;
-      readonly reports: boolean;
+      readonly reports: ReportKind | null;
     }
   | { readonly effect: 'alert'; readonly alert: RouterAlert }
   | { readonly effect: 'alarm'; readonly alarm: RouterAlarm }

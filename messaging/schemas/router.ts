@@ -89,6 +89,14 @@ export const modelReportSchema = z.object({
 });
 export type ModelReport = z.infer<typeof modelReportSchema>;
 
+/** Like a {@link ModelReport}, with a checksum that a router can keep up to date with each change. */
+export const modelSumSchema = z.object({
+  position: positionSchema,
+  /** Sum of the hashes of all entities that the router holds: see `entity-sum.ts`. */
+  entitiesSum: z.string().regex(/^[0-9a-f]{64}$/),
+});
+export type ModelSum = z.infer<typeof modelSumSchema>;
+
 /**
  * Contains everything that controllers show about a router, because only one of them received the hello and all of them track the
  * router.
@@ -113,6 +121,8 @@ export const heartbeatSchema = z.object({
   indexTypes: z.array(indexTypeSchema).min(1).optional(),
   /** Present in the answer to `report`. */
   report: modelReportSchema.optional(),
+  /** May take the place of `report` if the question allowed that. */
+  sum: modelSumSchema.optional(),
   /** Set in the last heartbeat before the router stops. */
   leaving: z.boolean().optional(),
   /** Counted by the router since its start, e.g. `events`, `gaps`, `duplicates`, `resyncs`. */
@@ -139,10 +149,19 @@ export const syncRequestSchema = z.object({
       scope: z.enum(['whole', 'own']).optional(),
       /** For the first page: a model older than this position is of no use to the router. */
       atLeast: positionSchema.optional(),
+      /**
+       * For the first page: the router's position on an earlier timeline. If a migration or restore began the present timeline
+       * exactly there, the answer may be a `difference`.
+       */
+      from: positionSchema.optional(),
     }),
   ]),
 });
 export type SyncRequest = z.infer<typeof syncRequestSchema>;
+
+/** One entity that differs between two timelines. */
+export const entityDifferenceSchema = modelChangeSchema.pick({ type: true, entity: true });
+export type EntityDifference = z.infer<typeof entityDifferenceSchema>;
 
 export const syncReplySchema = z.discriminatedUnion('what', [
   z.object({
@@ -164,6 +183,17 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     entities: z.array(entitySchema),
     /** Null on the last page. */
     cursor: z.string().nullable(),
+  }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('difference'),
+    controller: identifierSchema,
+    /** The position that the router named. */
+    from: positionSchema,
+    /** The beginning of the present timeline. */
+    position: positionSchema,
+    /** Turns the model at `from` into the model at `position`; empty after a migration. */
+    changes: z.array(entityDifferenceSchema),
   }),
   /** `snapshot-required`, `behind`, `overloaded` (with `details.retryAfterMs`), `timeline-conflict`, ... */
   z.object({ v: messageVersionSchema, what: z.literal('refused'), error: wireErrorSchema }),
@@ -201,7 +231,12 @@ export const routerAlertReplySchema = z.object({
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
-  z.object({ v: messageVersionSchema, what: z.literal('report') }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('report'),
+    /** True: the heartbeat may carry `sum` instead of `report`. */
+    sum: z.boolean().optional(),
+  }),
   z.object({ v: messageVersionSchema, what: z.literal('reload') }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;

@@ -10,6 +10,7 @@
  */
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
+import type { EntityDifference } from '../../messaging/schemas/router.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
@@ -117,6 +118,15 @@ export interface GateRecord {
   readonly at: number;
 }
 
+/** See `transition.ts`. */
+export interface TransitionRecord {
+  /** The last change of the earlier timeline. */
+  readonly from: Position;
+  /** The beginning of the later one. */
+  readonly to: Position;
+  readonly changes: readonly EntityDifference[];
+}
+
 /** Types of the records that are kept beside the entities, by bucket. */
 export interface RecordTypes {
   /** Keyed by the controller's id. */
@@ -127,6 +137,7 @@ export interface RecordTypes {
   readonly gate: GateRecord;
   /** Keyed by the id of an earlier cluster whose routers an operator has told to follow this one. */
   readonly predecessor: Record<string, never>;
+  readonly transition: TransitionRecord;
 }
 export type RecordBucket = keyof RecordTypes;
 /** The buckets that the hash of a model covers. Members of different versions must hash alike, so the list never grows. */

@@ -57,6 +57,7 @@ import {
   refuseRecovery,
   resultOf,
 } from './model-swap/recovered-model.js';
+import type { RestoredModel } from './model-swap/restored-model.js';
 import { SnapshotShelf } from './snapshots/snapshot-shelf.js';
 import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
 import { type JobRunner, StorageWorker } from './snapshots/worker.js';
@@ -449,14 +450,27 @@ class FileStorage implements DirectoryStorage {
       throw new QuorateError('snapshot-invalid', `The file ${sha256} is not staged for a restore.`);
     const target = join(this.#stagingFolder, restoredName);
     const records = this.#model.recordRows();
+    const model = { source: staged.path, sha256, target, meta, records, replaces: this.#replacedModel() };
     try {
-      await this.#worker.run({ job: 'make-restored-model', source: staged.path, sha256, target, meta, records });
+      await this.#worker.run({ job: 'make-restored-model', ...model });
     } catch (error) {
       if (error instanceof QuorateError && error.code === 'snapshot-invalid') this.discardRestore();
       throw error;
     }
     await this.#exchangeModel(restoredName, meta.position.index, meta.term);
     this.discardRestore();
+  }
+
+  /** Undefined if another connection would not read the model that is in use. */
+  #replacedModel(): RestoredModel['replaces'] {
+    try {
+      this.#model.commit();
+    } catch {
+      return undefined;
+    }
+    const meta = this.#model.meta();
+    const isReadable = meta !== undefined && this.lostFile() === null;
+    return isReadable ? { path: join(this.#directory, modelFileName), meta } : undefined;
   }
 
   async adoptSnapshot(staged: StagedSnapshot): Promise<void> {

@@ -63,8 +63,8 @@ export const migrate: Workflow<ParametersOf<'migrate'>> = {
       mode.clusterIdFree,
       mode.routersUnderstandRaft,
     ]),
-    routersFollow,
     resumeWrites,
+    routersFollow,
   ],
   verifications: [leadsCluster, routersArrived],
 };

@@ -107,8 +107,8 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
     pauseWrites,
     lastIndex('raft'),
     switchTo('legacy', 'Switch the model to legacy indexes', [mode.diskSpace, mode.routersUnderstandLegacy]),
-    routersFollow,
     resumeWrites,
+    routersFollow,
   ],
   verifications: [servesAlone, routersArrived],
 };

@@ -33,6 +33,7 @@ export class MemoryModelStore implements ModelStore {
     operation: new Map(),
     gate: new Map(),
     predecessor: new Map(),
+    transition: new Map(),
   };
   /** Functions that undo the writes of the transaction, oldest first; undefined outside of one. */
   private undo: (() => void)[] | undefined;

@@ -64,6 +64,7 @@ export class LostHistory {
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #comparedAtMs = 0;
+  #comparedTimeline: string | undefined;
   #isReloading = false;
   #looking = false;
 
@@ -157,7 +158,10 @@ export class LostHistory {
   }
 
   #isComparisonDue(now: number): boolean {
-    if (now - this.#comparedAtMs >= compareEveryMs) this.#comparedAtMs = now;
+    // A router that continues on a new timeline takes along whatever was wrong with its model, so compare at once.
+    const timeline = this.#options.reader.position()?.timeline.id;
+    if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#comparedAtMs = now;
+    this.#comparedTimeline = timeline;
     if (now - this.#comparedAtMs > compareForMs) return false;
     return this.#claims().some(({ id, position }) => this.#arrival.verdictOf(id, position.timeline.id) !== 'same');
   }

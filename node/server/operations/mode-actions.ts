@@ -5,7 +5,7 @@ import { createTimeline } from '../../member/start/timeline.js';
 import { legacyIndexMaxOf, type ModelMeta } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { ModeChange } from '../../storage/index.js';
-import type { Actions } from '../../workflows/actions.js';
+import type { Actions, RoutersArrived } from '../../workflows/actions.js';
 import type { ModeFacts } from '../../workflows/facts.js';
 import { RouterArrival, readerOf } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
@@ -40,6 +40,20 @@ export function createModeActions(sources: WorkflowSources, mode: ModeSources): 
     return objections.flatMap(({ id, reason }) => (reason === 'other-cluster' ? [id] : []));
   }
 
+  /** Routers that were told to fetch the whole model since the last change of mode. */
+  const reloaded = new Set<string>();
+
+  async function routersArrived(except: readonly string[]): Promise<RoutersArrived> {
+    const seen = await arrival.look([...except, ...routersOfOtherClusters()]);
+    // A router continues across the change with the model that it had, even if that was wrong.
+    for (const router of seen.different) {
+      if (!reloaded.has(router)) sources.routers()?.reload(router);
+      reloaded.add(router);
+    }
+    if (seen.waitingFor.length === 0) arrival.end();
+    return { ...seen, heardAll: mode.routersHeardForMs() >= mode.routerHeartbeatMs * heartbeatsToHearAll };
+  }
+
   async function gather(): Promise<ModeFacts> {
     const { bavail, bsize } = statfsSync(sources.backupDirectory);
     const { lastChangeIndex } = meta();
@@ -63,13 +77,11 @@ export function createModeActions(sources: WorkflowSources, mode: ModeSources): 
         return true;
       },
       changeMode: (to) => {
+        reloaded.clear();
         const before = [meta().position.timeline, ...timelinesOf(board, meta().clusterId)];
         return mode.change(modeChange(meta(), to, nodeId, createTimeline(before), storage.raft.hardState().term));
       },
-      routersArrived: async (except) => ({
-        ...(await arrival.look([...except, ...routersOfOtherClusters()])),
-        heardAll: mode.routersHeardForMs() >= mode.routerHeartbeatMs * heartbeatsToHearAll,
-      }),
+      routersArrived,
     },
   };
 }

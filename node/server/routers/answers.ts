@@ -12,6 +12,7 @@ import { serviceLimits as limits } from './limits.js';
 import { overloaded, type RouterMessages } from './messages.js';
 import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
+import { SharedDifference } from './shared-difference.js';
 import { SharedModel } from './shared-model.js';
 import { Throttle } from './throttle.js';
 
@@ -29,6 +30,7 @@ export class RouterAnswers {
   readonly #messages: RouterMessages;
   readonly #model: SharedModel;
   readonly #changes: SharedChanges;
+  readonly #difference: SharedDifference;
   readonly #throttle: Throttle;
   #answering: Subscription[] = [];
   #waiting = 0;
@@ -47,6 +49,7 @@ export class RouterAnswers {
       yieldTurn: () => nextTurn(),
     });
     this.#changes = new SharedChanges({ reader: model, controller: nodeId });
+    this.#difference = new SharedDifference({ reader: model, controller: nodeId });
   }
 
   /** Begins or ceases to answer. */
@@ -141,6 +144,11 @@ export class RouterAnswers {
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
       return this.#changes.after(want.after);
+    }
+    const difference = want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
+    if (difference !== null) {
+      this.#options.counters.changesAnswers += 1;
+      return difference;
     }
     if (this.#waiting >= limits.syncWaitingMax) throw overloaded(limits.retryAfterMaxMs);
     this.#waiting += 1;

@@ -4,15 +4,13 @@
  * follows only its own part is compared with that part.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { byKindAndId, EntityHash, hashedText } from '../../../messaging/entity-hash.js';
 import { comparable } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { ModelReport, RouterView } from '../../../messaging/schemas/router.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RouterService } from './contract.js';
+import { type ContentsReport, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
 import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
-import { PartIndex } from './part-index.js';
 
 export interface ArrivalOptions {
   readonly routers: () => Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft'> | undefined;
@@ -28,7 +26,7 @@ export interface ArrivalReport {
   /** Routers with the same contents as the model at the position that they named. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
-  /** Routers with other contents. They take the whole model again when told to, which a migration never does by itself. */
+  /** Routers with other contents. They take the whole model again when told to. */
   readonly different: readonly string[];
 }
 
@@ -41,15 +39,20 @@ const asksOfOneLookMax = 1_000;
 const silentMaxMs = 60_000;
 /** Positions for which one look hashes the whole model. Routers that follow ongoing writes name many positions. */
 const hashedPositionsMax = 4;
-/** Parts that are hashed before other work gets its turn. */
-const partsInSlice = 20;
+/** Routers that are compared before other work gets its turn. */
+const routersInSlice = 20;
+
+interface Reported {
+  readonly router: RouterView;
+  readonly report: ContentsReport;
+}
 
 interface Asked {
   readonly atMs: number;
   /** Time until the router is asked again. */
   readonly waitMs: number;
   /** The router's last report before the question. */
-  readonly answer: ModelReport | null;
+  readonly answer: ContentsReport | null;
 }
 
 export class RouterArrival {
@@ -135,7 +138,7 @@ export class RouterArrival {
     service.askReports(due);
   }
 
-  async #judge(reports: readonly { readonly router: RouterView; readonly report: ModelReport }[]): Promise<void> {
+  async #judge(reports: readonly Reported[]): Promise<void> {
     if (reports.length === 0) return;
     const { reader } = this.#options;
     this.#copy ??= await copyModel(reader, () => nextTurn(), limits.sliceEntities);
@@ -150,20 +153,15 @@ export class RouterArrival {
     }
   }
 
-  async #compare(
-    { entities }: ModelCopy,
-    reports: readonly { readonly router: RouterView; readonly report: ModelReport }[],
-  ): Promise<void> {
-    const parts = reports.some(({ router }) => router.scope === 'own') ? new PartHashes(entities) : null;
-    const whole = reports.some(({ router }) => router.scope !== 'own') ? await hashOf([...entities.values()]) : '';
+  async #compare({ entities }: ModelCopy, reports: readonly Reported[]): Promise<void> {
+    const expected = new ExpectedContents(entities);
     let inSlice = 0;
     for (const { router, report } of reports) {
-      const expected = router.scope === 'own' && parts !== null ? parts.of(router.id) : whole;
-      const isSame = report.entitiesSha256 === expected;
+      const isSame = await expected.matches(router, report);
       if (isSame) this.#verified.add(router.id);
       if (isSame) this.#different.delete(router.id);
       else this.#different.add(router.id);
-      inSlice = (inSlice + 1) % partsInSlice;
+      inSlice = (inSlice + 1) % routersInSlice;
       if (inSlice === 0) await nextTurn();
     }
   }
@@ -175,72 +173,4 @@ export class RouterArrival {
  */
 function isMissed(service: Pick<RouterService, 'hasLeft'>, { id, refused, lastContactMs }: RouterView): boolean {
   return refused === null && lastContactMs < silentMaxMs && !service.hasLeft(id);
-}
-
-/**
- * Hashes of the parts of many routers. Routers selected by the same policies share everything but their own entity, so the
- * shared entities are found, sorted and encoded once.
- */
-class PartHashes {
-  readonly #index: PartIndex;
-  readonly #joined = new Map<string, readonly Hashed[]>();
-
-  constructor(entities: ReadonlyMap<string, Entity>) {
-    this.#index = new PartIndex(entities);
-  }
-
-  of(router: string): string {
-    const hash = new EntityHash();
-    const found = this.#index.find(router);
-    if (found === null) return hash.digest();
-    const self = hashed(found.self);
-    let isSelfIn = false;
-    for (const each of this.#joinedBy(found.policies)) {
-      // Insert the router's own entity at its place in the order.
-      if (!isSelfIn && byKindAndId(self.entity, each.entity) < 0) {
-        hash.addText(self.text);
-        isSelfIn = true;
-      }
-      hash.addText(each.text);
-    }
-    if (!isSelfIn) hash.addText(self.text);
-    return hash.digest();
-  }
-
-  #joinedBy(policies: readonly Entity[]): readonly Hashed[] {
-    const key = policies.map(({ id }) => id).join(' ');
-    let joined = this.#joined.get(key);
-    if (joined === undefined) {
-      joined = [...this.#index.joinedBy(policies)].toSorted(byKindAndId).map(hashed);
-      this.#joined.set(key, joined);
-    }
-    return joined;
-  }
-}
-
-interface Hashed {
-  readonly entity: Entity;
-  readonly text: string;
-}
-
-/** Hashes of single entities, kept as long as the copy: groups of routers share entities, and each look begins anew. */
-const hashedBefore = new WeakMap<Entity, Hashed>();
-
-function hashed(entity: Entity): Hashed {
-  const known = hashedBefore.get(entity);
-  if (known !== undefined) return known;
-  const made = { entity, text: hashedText(entity) };
-  hashedBefore.set(entity, made);
-  return made;
-}
-
-/** The same hash as `entitiesSha256`, made in slices. */
-async function hashOf(entities: readonly Entity[]): Promise<string> {
-  const hash = new EntityHash();
-  const sorted = entities.toSorted(byKindAndId);
-  for (let from = 0; from < sorted.length; from += limits.sliceEntities) {
-    for (const entity of sorted.slice(from, from + limits.sliceEntities)) hash.add(entity);
-    await nextTurn();
-  }
-  return hash.digest();
 }

@@ -3,8 +3,9 @@ import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import type { EndpointList, ModelReport, RouterView } from '../../../messaging/schemas/router.js';
+import type { EndpointList, RouterView } from '../../../messaging/schemas/router.js';
 import type { Subjects } from '../../../messaging/subjects.js';
+import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
@@ -96,7 +97,7 @@ export interface RouterService {
   /** Asks these routers to report their contents; {@link reportOf} then returns the reports. */
   askReports(routers: readonly string[]): void;
   /** The router's last report of its contents; null if it was never asked, or does not know the question. */
-  reportOf(router: string): ModelReport | null;
+  reportOf(router: string): ContentsReport | null;
   /** Whether the router's last message was a goodbye. */
   hasLeft(router: string): boolean;
   /** Call this with applied changes, so that a disabled or enabled router is told at once. */

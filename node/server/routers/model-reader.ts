@@ -1,7 +1,8 @@
 /** The parts of the model that answers to routers read, and a reader over the controller's own store. */
 import type { Position } from '../../../messaging/position.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
-import type { ModelMeta, ModelStore } from '../../model/store.js';
+import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
+import { lastChangeOf, presentTransition } from '../../model/transition.js';
 
 export interface RouterModelReader {
   /**
@@ -15,6 +16,8 @@ export interface RouterModelReader {
    * longer reaches back that far.
    */
   changesAfter(index: number, limit: number): readonly ModelChange[] | 'snapshot-required';
+  /** The way from the previous timeline to the present one, if a migration or restore has recorded it. */
+  transition(): TransitionRecord | undefined;
   entity(kind: string, id: string): Entity | undefined;
   kinds(): readonly string[];
   /** Entities of a kind with ids after this one, in the order of the ids. */
@@ -27,10 +30,9 @@ export function readerOf(store: ModelStore): RouterModelReader {
   return {
     position() {
       const meta = store.meta();
-      return meta === undefined
-        ? null
-        : positionAt(meta, meta.lastChangeIndex === 0 ? meta.journalStart : meta.lastChangeIndex);
+      return meta === undefined ? null : lastChangeOf(meta);
     },
+    transition: () => presentTransition(store),
     changesAfter(index, limit) {
       const meta = store.meta();
       if (meta === undefined) return 'snapshot-required';

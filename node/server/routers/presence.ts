@@ -9,7 +9,8 @@
  */
 import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
-import type { Heartbeat, HelloRequest, ModelReport, RouterView } from '../../../messaging/schemas/router.js';
+import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
+import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouter } from './known.js';
 import type { Holding } from './objections.js';
 
@@ -66,7 +67,7 @@ interface Seen {
   isOverdue: boolean;
   indexTypes: readonly IndexType[] | null;
   /** The router's last report of its contents. */
-  report: ModelReport | null;
+  report: ContentsReport | null;
   /** The previous process of a router that was online when another said hello under its id, and how often it was heard since. */
   before: { readonly incarnation: number; heard: number } | null;
   /** The later of two processes with this id; it is refused while the first is online. */
@@ -226,7 +227,7 @@ export class Presence {
       entities: heartbeat.entities ?? null,
       counters: heartbeat.counters,
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
-      report: heartbeat.report ?? seen.report,
+      report: heartbeat.sum ?? heartbeat.report ?? seen.report,
       expected: standing,
       follows:
         (!seen.isOverdue && keptUp(heartbeat.position, expected.model, standing.model)) ||
@@ -292,7 +293,7 @@ export class Presence {
     }));
   }
 
-  reportOf(router: string): ModelReport | null {
+  reportOf(router: string): ContentsReport | null {
     return this.#routers.get(router)?.report ?? null;
   }
 

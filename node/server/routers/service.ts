@@ -14,7 +14,6 @@ import {
   type HelloRequest,
   heartbeatSchema,
   helloRequestSchema,
-  type ModelReport,
   type RouterAlert,
   type RouterDirect,
   type RouterView,
@@ -22,6 +21,7 @@ import {
 } from '../../../messaging/schemas/router.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
+import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, namesOthers, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { RouterMessages } from './messages.js';
@@ -148,10 +148,10 @@ class NatsRouterService implements RouterService {
   }
 
   askReports(routers: readonly string[]): void {
-    for (const router of routers) this.#tell(router, { v: protocolVersion, what: 'report' });
+    for (const router of routers) this.#tell(router, { v: protocolVersion, what: 'report', sum: true });
   }
 
-  reportOf(router: string): ModelReport | null {
+  reportOf(router: string): ContentsReport | null {
     return this.#presence.reportOf(router);
   }
 

@@ -9,6 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { expiredRows } from '../../model/journal.js';
 import type { ModelMeta } from '../../model/store.js';
 import { continueTimeline, legacyIndexMaxOf } from '../../model/timeline.js';
+import { transitionBetween } from '../../model/transition.js';
 import { invariant } from '../../raft/invariant.js';
 import type { HardState } from '../../raft/types.js';
 import { openDatabase } from '../database.js';
@@ -16,6 +17,7 @@ import { syncFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { CompactionPoint, Identity, ModeChange } from '../types.js';
+import { recordTransition } from './record-transition.js';
 
 /** @throws QuorateError `ambiguous-state` if there is nothing to change, or the change was already made. */
 export function modeBefore(
@@ -66,6 +68,7 @@ export function rewriteCopy(path: string, change: ModeChange, nodeId: string): v
       copy.prepare('UPDATE journal SET idx = idx - ?').run(before.position.index);
       copy.prepare('DELETE FROM journal WHERE idx <= ?').run(expiredRows(after));
       copy.prepare("DELETE FROM records WHERE bucket = 'member' AND key <> ?").run(nodeId);
+      recordTransition(copy, transitionBetween(before, after, []));
     })();
   } finally {
     copy.close();

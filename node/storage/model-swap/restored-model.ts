@@ -6,9 +6,12 @@ import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ModelMeta } from '../../model/store.js';
+import { transitionBetween } from '../../model/transition.js';
 import { openDatabase, translate } from '../database.js';
 import { isNoRoom, removeDatabase, sha256OfFile, syncFile, syncFolder } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
+import { differenceTo } from '../snapshots/compare-restore.js';
+import { recordTransition } from './record-transition.js';
 
 export interface RestoredModel {
   /** Path of the snapshot, which is not changed. */
@@ -20,6 +23,8 @@ export interface RestoredModel {
   readonly meta: ModelMeta;
   /** Records in the form of their table rows. */
   readonly records: readonly RecordRow[];
+  /** The model that the new one replaces in a running cluster. It does not change meanwhile. */
+  readonly replaces?: { readonly path: string; readonly meta: ModelMeta };
 }
 
 export interface RecordRow {
@@ -29,7 +34,8 @@ export interface RecordRow {
 }
 
 /** Throws `snapshot-invalid` if the file does not match `sha256`, and `storage-full`. */
-export function makeRestoredModel({ source, sha256, target, meta, records }: RestoredModel): void {
+export function makeRestoredModel(model: RestoredModel): void {
+  const { source, sha256, target } = model;
   const folder = dirname(target);
   const unfinished = join(folder, `.${basename(target)}.unfinished`);
   mkdirSync(folder, { recursive: true });
@@ -39,7 +45,7 @@ export function makeRestoredModel({ source, sha256, target, meta, records }: Res
     // Check the copy, because the file may have changed since it was verified.
     if (sha256OfFile(unfinished) !== sha256)
       throw new QuorateError('snapshot-invalid', `${source} has changed since it was verified.`);
-    translate(unfinished, () => rewrite(unfinished, meta, records));
+    translate(unfinished, () => rewrite(unfinished, model));
     syncFile(unfinished);
     removeDatabase(target);
     renameSync(unfinished, target);
@@ -59,7 +65,8 @@ function copy(source: string, target: string): void {
   }
 }
 
-function rewrite(path: string, meta: ModelMeta, records: readonly RecordRow[]): void {
+function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
+  const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
   // An older schema is brought up to date by the opening.
   const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
   try {
@@ -70,6 +77,8 @@ function rewrite(path: string, meta: ModelMeta, records: readonly RecordRow[]): 
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT INTO records (bucket, key, value) VALUES (?, ?, ?)');
     for (const { bucket, key, value } of records) insert.run(bucket, key, value);
+    if (replaces !== undefined && changes !== null)
+      recordTransition(database, transitionBetween(replaces.meta, meta, changes));
   } finally {
     database.close();
   }

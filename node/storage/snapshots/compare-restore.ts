@@ -1,21 +1,52 @@
 /**
- * Counts the changes that restoring a snapshot would make, by kind, so that the operator sees them beforehand. Runs in the
+ * The changes that restoring a snapshot makes: counted by kind, so that the operator sees them beforehand, and listed for
+ * routers. Entities are compared by their bodies, because two timelines may use one version for different contents. Runs in the
  * worker thread.
  */
+import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';
+import { differenceBytesMax, differenceEntitiesMax } from '../../model/transition.js';
 import { openReadOnly, translate } from '../database.js';
 import type { KindDifference } from '../types.js';
 
-/** Each gives kind and name of the entities concerned. */
+/** Each gives kind, name and body of the entities concerned. */
 const queries = {
-  added: `SELECT kind, name FROM file.entities AS theirs
+  added: `SELECT kind, name, body FROM file.entities AS theirs
     WHERE NOT EXISTS (SELECT 1 FROM main.entities AS ours WHERE ours.kind = theirs.kind AND ours.id = theirs.id)`,
-  changed: `SELECT theirs.kind AS kind, theirs.name AS name FROM main.entities AS ours
+  changed: `SELECT theirs.kind AS kind, theirs.name AS name, theirs.body AS body FROM main.entities AS ours
     JOIN file.entities AS theirs ON theirs.kind = ours.kind AND theirs.id = ours.id
     WHERE theirs.body <> ours.body`,
-  removed: `SELECT kind, name FROM main.entities AS ours
+  removed: `SELECT kind, name, body FROM main.entities AS ours
     WHERE NOT EXISTS (SELECT 1 FROM file.entities AS theirs WHERE theirs.kind = ours.kind AND theirs.id = ours.id)`,
 } as const;
+
+const differenceQuery = `SELECT 'deleted', body FROM (${queries.removed})
+  UNION ALL SELECT 'updated', body FROM (${queries.changed})
+  UNION ALL SELECT 'created', body FROM (${queries.added})`;
+
+/**
+ * The changes that turn the model into the one at `path`. Null if they exceed the bounds of a difference, or if the model cannot be
+ * read: a restore is a remedy for a damaged model, and must not depend on it.
+ */
+export function differenceTo(modelPath: string, path: string): readonly EntityDifference[] | null {
+  let database: ReturnType<typeof openReadOnly> | undefined;
+  try {
+    database = openReadOnly(modelPath);
+    database.prepare('ATTACH ? AS file').run(path);
+    const changes: EntityDifference[] = [];
+    let bytes = 0;
+    for (const [type, body] of database.prepare<[], [string, string]>(differenceQuery).raw().iterate()) {
+      bytes += Buffer.byteLength(body);
+      if (bytes > differenceBytesMax || changes.length === differenceEntitiesMax) return null;
+      changes.push(entityDifferenceSchema.parse({ type, entity: JSON.parse(body) }));
+    }
+    return changes;
+  } catch {
+    return null;
+  } finally {
+    database?.close();
+  }
+}
 
 /** Names of each kind for each of the queries: an answer has to fit into one message. */
 const namesMax = 100;

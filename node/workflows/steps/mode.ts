@@ -1,8 +1,8 @@
 /**
  * Steps shared by a migration and the way back: the same model continues on a new timeline, with another way of counting
- * indexes. Writes are paused around the change (by the record itself, see `pausesWrites`), and resumed when the routers have
- * followed, or after a time limit. If the controller stops at any step, it starts again in its old or its new mode, and the
- * operation goes on.
+ * indexes. Writes are paused only around the change itself (by the record, see `pausesWrites`); routers continue by the mapping
+ * that it records, and are verified afterwards. If the controller stops at any step, it starts again in its old or its new mode,
+ * and the operation goes on.
  */
 
 import type { QuorateError } from '../../../messaging/errors.js';
@@ -18,7 +18,7 @@ export { pauseWrites } from '../restore.js';
 
 /** Changes are published as soon as they are applied. If that takes longer, NATS is not reachable. */
 export const publishedMaxMs = 30_000;
-/** Writes wait this long for routers; the verification checks slower ones later. */
+/** The step waits this long for routers; the verification checks slower ones later. */
 export const followMaxMs = 10_000;
 /**
  * After this time without any progress, the remaining routers are given up. The limit is long, because there may be
@@ -98,7 +98,6 @@ export const routersFollow: Step = {
       everyMs: () => arrivedPollMs(seen.connected),
       until: async () => {
         seen = await work.actions.routersArrived(leaveBehindOf(work));
-        // Slow routers are no reason to keep writers waiting.
         return seen.verified === seen.connected || work.actions.now() >= deadline || inWords(seen);
       },
       otherwise: failed,

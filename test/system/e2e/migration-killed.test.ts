@@ -23,7 +23,7 @@ const all = process.env['QUORATE_MIGRATION_STEPS'] === 'all';
 /** The controller starts in its old mode before the commit, and in its new mode after it. */
 const stepsBefore = all ? ['back-up', 'pause-writes', 'last-INDEX', 'copy'] : ['copy'];
 const stepsAfter = all
-  ? ['commit', 'exchange', 'done', 'routers-follow', 'resume-writes', 'routers-arrived']
+  ? ['commit', 'exchange', 'done', 'resume-writes', 'routers-follow', 'routers-arrived']
   : ['commit', 'exchange'];
 
 const stepFile = path.join(temporaryDirectory('step'), 'step');

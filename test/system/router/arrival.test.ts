@@ -1,9 +1,11 @@
 /** Whether routers hold what the model holds, at the position that they name: seen while the model goes on changing. */
 import test from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
+import { RunningSum } from '../../../messaging/entity-sum.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import type { ModelReport, RouterView } from '../../../messaging/index.js';
+import type { RouterView } from '../../../messaging/index.js';
 import { contains, partOf } from '../../../messaging/router/part.js';
+import type { ContentsReport } from '../../../node/server/routers/expected-contents.js';
 import { RouterArrival } from '../../../node/server/routers/index.js';
 import { ModelSource, Replica } from './support/source.js';
 
@@ -32,7 +34,7 @@ function setting() {
   const reader = new Replica(source);
   reader.catchUp();
   const routers: RouterView[] = [];
-  const reports = new Map<string, ModelReport>();
+  const reports = new Map<string, ContentsReport>();
   const asked: string[] = [];
   const left = new Set<string>();
   let now = 0;
@@ -113,14 +115,16 @@ test('a router that holds its own part is held against that, though most of it i
     routers.push(view(id, source, { scope: 'own' }));
     const part = partOf(id, all);
     const held = all.filter((entity) => contains(part, entity));
-    // One lacks something; the last is not in the model, and holds nothing.
-    const wrong = number === 7 ? held.slice(1) : held;
-    reports.set(id, { position: source.position, entitiesSha256: entitiesSha256(wrong) });
+    // Two lack something; the last is not in the model, and holds nothing.
+    const wrong = number === 7 || number === 8 ? held.slice(1) : held;
+    const { position } = source;
+    if (number % 2 === 0) reports.set(id, { position, entitiesSum: new RunningSum(wrong).read() });
+    else reports.set(id, { position, entitiesSha256: entitiesSha256(wrong) });
   }
   const seen = await arrival.look([]);
   t.is(seen.connected, 31);
-  t.deepEqual(seen.different, ['r7']);
-  t.is(seen.verified, 30);
+  t.deepEqual(seen.different, ['r7', 'r8']);
+  t.is(seen.verified, 29);
 });
 
 test('a router that does not answer is asked ever more rarely; one that answers, and went on meanwhile, as before', async (t) => {

@@ -5,6 +5,7 @@
  * that follows its own part only holds, after each single change, exactly its part at that position.
  */
 import test from 'ava';
+import { RunningSum } from '../../../messaging/entity-sum.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/position.js';
@@ -26,6 +27,7 @@ import { RouterModel } from '../../../messaging/router/model-view.js';
 import { type SyncRequest, syncReplySchema } from '../../../messaging/schemas/router.js';
 import { selectionOf, selects } from '../../../messaging/selection.js';
 import { SharedChanges } from '../../../node/server/routers/shared-changes.js';
+import { SharedDifference } from '../../../node/server/routers/shared-difference.js';
 import { SharedModel } from '../../../node/server/routers/shared-model.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
@@ -36,6 +38,7 @@ const stepsPerWorld = 150;
 class Controller {
   readonly replica: Replica;
   readonly changes: SharedChanges;
+  readonly difference: SharedDifference;
   readonly model: SharedModel;
 
   constructor(
@@ -45,6 +48,7 @@ class Controller {
     this.replica = new Replica(world.source);
     const small = { replyBytesMax: 400, sliceEntities: 3, changesMax: 4 };
     this.changes = new SharedChanges({ reader: this.replica, controller: id, limits: small });
+    this.difference = new SharedDifference({ reader: this.replica, controller: id });
     this.model = new SharedModel({
       reader: this.replica,
       controller: id,
@@ -83,6 +87,7 @@ class World {
   readonly model = new RouterModel();
   readonly #events: ModelChange[] = [];
   #asked: (FollowEffect & { effect: 'ask' })[] = [];
+  readonly #deleted: Entity[] = [];
   #timer = false;
   /** The model at each position, for a router that follows its own part. */
   readonly #history = new Map<string, readonly Entity[]>();
@@ -90,6 +95,7 @@ class World {
   isConnected = true;
   now = 0;
   epoch = 1;
+  continuations = 0;
 
   constructor(
     seed: number,
@@ -109,6 +115,7 @@ class World {
       known && this.random.chance(this.own ? 0.2 : 0.4)
         ? this.source.delete(kind, id)
         : this.source.put(kind, id, id, this.own ? this.#spec() : undefined);
+    if (change.type === 'deleted') this.#deleted.push(change.entity);
     this.#remember();
     this.publish(change);
   }
@@ -188,6 +195,11 @@ class World {
         this.#checkForward(effect.position);
         this.model.replace(effect.entities, effect.position, effect.part);
         return;
+      case 'continue':
+        this.#checkForward(effect.position);
+        this.model.continueAt(effect.position, effect.changes, effect.part);
+        this.continuations += 1;
+        return;
       case 'conflict':
         throw new Error('there is no conflict in this world');
       case 'count':
@@ -235,8 +247,10 @@ class World {
     }
   }
 
-  /** Now and then by a controller that knows nothing of parts, and gives the whole. */
-  #page(controller: Controller, want: SyncRequest['want'] & { what: 'model' }): Promise<Uint8Array> {
+  /** Now and then by a controller that knows nothing of parts and differences, and gives the whole. */
+  async #page(controller: Controller, want: SyncRequest['want'] & { what: 'model' }): Promise<Uint8Array> {
+    const difference = want.from !== undefined && controller.id !== 'c' ? controller.difference.from(want.from) : null;
+    if (difference !== null) return difference;
     const own = want.scope === 'own' && controller.id !== 'c' ? me : undefined;
     return controller.model.page(want.cursor, { own, atLeast: want.atLeast });
   }
@@ -269,11 +283,17 @@ class World {
   beginHistory(): void {
     this.epoch += 1;
     const { random } = this;
-    const kept = [...this.source.entities.values()].filter(() => random.chance(0.7));
+    // A migration changes nothing. A restore brings back other contents, under the same versions too.
+    const share = random.pick([1, 0.9, 0.7]);
+    const kept = [...this.source.entities.values()]
+      .filter(() => random.chance(share))
+      .map((entity) => (random.chance(share) ? entity : { ...entity, spec: this.#spec() }));
+    const back = this.#deleted.filter((each) => !random.chance(share) && !this.source.entities.has(keys([each])));
     this.source.begin({
       timeline: { id: `history-${this.epoch}`, epoch: this.epoch },
       indexType: random.pick(['legacy', 'raft']),
-      entities: kept,
+      entities: [...kept, ...back],
+      keepsDifference: random.chance(0.8),
     });
     this.#remember();
   }
@@ -288,8 +308,13 @@ class World {
     else if (dice < 0.8) this.fireTimer();
     else if (dice < 0.92) random.pick(this.controllers).replica.catchUp(random.between(1, 5));
     else if (dice < 0.95) this.hello(random.pick(this.controllers));
-    else if (dice < 0.98) this.isConnected ? this.disconnect() : this.reconnect();
-    else this.beginHistory();
+    else if (dice < 0.97) this.isConnected ? this.disconnect() : this.reconnect();
+    else {
+      // Operations pause writes first, so the router often stands at the end of the timeline.
+      if (random.chance(0.6)) await this.settle();
+      this.beginHistory();
+    }
+    if (random.chance(0.1)) this.model.sum();
   }
 
   /** The world calms down: controllers are up to date, the router hears from one, and everything it asks is answered. */
@@ -318,6 +343,7 @@ const keys = (entities: readonly Entity[]) => entities.map(({ kind, id }) => `${
 
 for (const own of [false, true]) {
   test(`a router that follows ${own ? 'its own part' : 'the whole model'} never misses an event, whatever is lost, repeated, late or reordered on the way`, async (t) => {
+    let continuations = 0;
     for (let seed = 1; seed <= worlds; seed += 1) {
       const world = new World(seed, own);
       const [first] = world.controllers;
@@ -329,10 +355,13 @@ for (const own of [false, true]) {
         for (let step = 0; step < stepsPerWorld; step += 1) await world.step();
         await world.settle();
         t.deepEqual(world.held(), world.expected(world.source.position), `seed ${seed}`);
+        t.is(world.model.sum()?.entitiesSum, new RunningSum(world.held()).read(), `seed ${seed}`);
+        continuations += world.continuations;
       } catch (error) {
         t.fail(`seed ${seed}: ${error instanceof Error ? error.stack : String(error)}`);
         return;
       }
     }
+    t.true(continuations > worlds / 2, `${continuations} differences were applied`);
   });
 }

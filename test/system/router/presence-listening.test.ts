@@ -74,6 +74,7 @@ function busyController(routers: number, readMs = 0) {
     nodeId: 'n1',
     model: {
       position: () => position,
+      transition: () => undefined,
       kinds: () => [],
       entity: () => undefined,
       entities: () => [],

@@ -114,7 +114,7 @@ test('events are counted at both ends through the kill of a leader, the kill of 
   t.not(load.timeline, before);
   for (const fleet of fleets) {
     const report = await allGotAll(t, cluster, fleet, load);
-    t.true((report.counters['resyncs'] ?? 0) >= 2 * routers, 'each took the whole model again');
+    t.like(report.counters, { resyncs: routers, continuations: routers }, 'each took only the difference');
     // A router refuses the list of the old timeline, which a member may send before it has switched.
     t.true((report.counters['endpointsRefused'] ?? 0) <= report.routers);
   }
@@ -138,7 +138,7 @@ test('events are counted at both ends through a migration and a rollback: small 
   await load.stop();
   for (const fleet of fleets) {
     const report = await allGotAll(t, cluster, fleet, load);
-    t.true((report.counters['resyncs'] ?? 0) >= 3 * routers, 'each took the whole model at each new history');
+    t.like(report.counters, { resyncs: routers, continuations: 2 * routers }, 'none fetched the model again');
   }
 });
 

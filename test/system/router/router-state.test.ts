@@ -330,7 +330,7 @@ test('a report is asked for by several, and given once, soon, with the next hear
   router.give({ input: 'timer', timer: 'heartbeat' }, { input: 'timer', timer: 'heartbeat' });
   t.deepEqual(
     router.all('heartbeat').map(({ reports }) => reports),
-    [true, false],
+    ['sha256', null],
   );
   ask();
   router.give({ input: 'disconnected' }).connected().answer(welcome);

@@ -1,5 +1,7 @@
 /** The source against which routers are tested: a model in memory with its history, and controllers that may lag. */
 import type { Entity, IndexType, ModelChange, Position, Timeline } from '../../../../messaging/index.js';
+import type { EntityDifference } from '../../../../messaging/schemas/router.js';
+import type { TransitionRecord } from '../../../../node/model/store.js';
 import type { RouterModelReader } from '../../../../node/server/routers/index.js';
 
 type Step =
@@ -10,6 +12,7 @@ type Step =
       readonly indexType: IndexType;
       readonly index: number;
       readonly entities: readonly Entity[];
+      readonly keepsDifference?: boolean;
     };
 
 export interface NewHistory {
@@ -17,6 +20,8 @@ export interface NewHistory {
   readonly indexType?: IndexType;
   /** Default: the entities there are. */
   readonly entities?: readonly Entity[];
+  /** True for a migration or restore, from whose end routers can continue. */
+  readonly keepsDifference?: boolean;
 }
 
 /** The true model. Every change and every new history is a step; replicas take the steps in order. */
@@ -63,6 +68,7 @@ export class ModelSource {
       indexType: history.indexType ?? this.position.indexType,
       index: 0,
       entities: history.entities ?? [...this.entities.values()],
+      keepsDifference: history.keepsDifference,
     });
   }
 
@@ -89,6 +95,7 @@ export class Replica implements RouterModelReader {
   #entities = new Map<string, Entity>();
   #journal: ModelChange[] = [];
   #journalStart = 0;
+  #transition: TransitionRecord | undefined;
 
   constructor(source: ModelSource) {
     this.#source = source;
@@ -106,10 +113,13 @@ export class Replica implements RouterModelReader {
     for (const step of this.#source.steps.slice(this.#taken, this.#taken + steps)) {
       this.#taken += 1;
       if (step.step === 'history') {
+        const [from, before] = [this.#position, this.#entities];
         this.#position = { timeline: step.timeline, indexType: step.indexType, index: step.index };
         this.#entities = new Map(step.entities.map((entity) => [`${entity.kind}/${entity.id}`, entity]));
         this.#journal = [];
         this.#journalStart = step.index;
+        const changes = differenceBetween(before, this.#entities);
+        this.#transition = from !== null && step.keepsDifference ? { from, to: this.#position, changes } : undefined;
       } else {
         this.#apply(step.change);
       }
@@ -136,6 +146,10 @@ export class Replica implements RouterModelReader {
     return this.#journal.filter((change) => change.position.index > index).slice(0, limit);
   }
 
+  transition(): TransitionRecord | undefined {
+    return this.#transition;
+  }
+
   entity(kind: string, id: string): Entity | undefined {
     return this.#entities.get(`${kind}/${id}`);
   }
@@ -150,6 +164,18 @@ export class Replica implements RouterModelReader {
       .sort((one, other) => (one.id < other.id ? -1 : 1))
       .slice(0, limit);
   }
+}
+
+function differenceBetween(
+  before: ReadonlyMap<string, Entity>,
+  after: ReadonlyMap<string, Entity>,
+): readonly EntityDifference[] {
+  const changes: EntityDifference[] = [];
+  for (const [key, entity] of before) if (!after.has(key)) changes.push({ type: 'deleted', entity });
+  for (const [key, entity] of after)
+    if (JSON.stringify(before.get(key)) !== JSON.stringify(entity))
+      changes.push({ type: before.has(key) ? 'updated' : 'created', entity });
+  return changes;
 }
 
 /** In one order, for comparing. */

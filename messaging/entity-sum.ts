@@ -1,0 +1,46 @@
+/**
+ * A checksum of a set of entities that does not depend on their order: the sum of their SHA-256 hashes, modulo 2^256. One entity
+ * is added or taken away without reading the others, so a comparison costs time only for the entities that have changed. It finds
+ * faults; unlike `EntityHash`, it is not meant to resist a forger.
+ */
+import { hash } from 'node:crypto';
+import { hashedText } from './entity-hash.js';
+import type { Entity } from './schemas/model.js';
+
+/** One entity's share of a sum. */
+export function termOf(entity: Entity): bigint {
+  return BigInt(`0x${hash('sha256', hashedText(entity))}`);
+}
+
+/** The form of a sum on the wire: 64 hexadecimal digits. */
+export function formatSum(sum: bigint): string {
+  return BigInt.asUintN(256, sum).toString(16).padStart(64, '0');
+}
+
+/** The sum of a changing set of entities. Changes are only noted, and are hashed when the sum is read. */
+export class RunningSum {
+  #sum = 0n;
+  readonly #added: Set<Entity>;
+  readonly #removed = new Set<Entity>();
+
+  constructor(entities: Iterable<Entity>) {
+    this.#added = new Set(entities);
+  }
+
+  add(entity: Entity): void {
+    if (!this.#removed.delete(entity)) this.#added.add(entity);
+  }
+
+  /** @param entity the object that was added */
+  remove(entity: Entity): void {
+    if (!this.#added.delete(entity)) this.#removed.add(entity);
+  }
+
+  read(): string {
+    for (const entity of this.#added) this.#sum += termOf(entity);
+    for (const entity of this.#removed) this.#sum -= termOf(entity);
+    this.#added.clear();
+    this.#removed.clear();
+    return formatSum(this.#sum);
+  }
+}

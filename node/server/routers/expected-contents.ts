@@ -1,0 +1,111 @@
+/**
+ * Tells whether a router's report matches one copy of the model. Routers that the same policies select share everything but their
+ * own entity, so the shared entities are found and summed once, and each further router costs constant time. Only routers that
+ * report `entitiesSha256` need their whole part hashed.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { byKindAndId, EntityHash, hashedText } from '../../../messaging/entity-hash.js';
+import { formatSum, termOf } from '../../../messaging/entity-sum.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
+import { serviceLimits as limits } from './limits.js';
+import { PartIndex } from './part-index.js';
+
+/** A router's answer to the question what it holds. */
+export type ContentsReport = ModelReport | ModelSum;
+
+/** Entities that several routers hold. */
+class Shared {
+  readonly #entities: readonly Entity[];
+  #sorted: readonly Entity[] | undefined;
+  #sum: bigint | undefined;
+  #sha256: string | undefined;
+
+  constructor(entities: Iterable<Entity>) {
+    this.#entities = [...entities];
+  }
+
+  async sumWith(own: Entity | null): Promise<string> {
+    if (this.#sum === undefined) {
+      let sum = 0n;
+      await inSlices(this.#entities, (entity) => {
+        sum += cachedTerm(entity);
+      });
+      this.#sum = sum;
+    }
+    return formatSum(own === null ? this.#sum : this.#sum + cachedTerm(own));
+  }
+
+  async sha256With(own: Entity | null): Promise<string> {
+    if (own === null && this.#sha256 !== undefined) return this.#sha256;
+    this.#sorted ??= this.#entities.toSorted(byKindAndId);
+    const hash = new EntityHash();
+    // The text of a whole model is needed only once, and keeping it would double the memory of the copy.
+    const textOf = own === null ? hashedText : cachedText;
+    await inSlices(own === null ? this.#sorted : inserted(this.#sorted, own), (entity) => hash.addText(textOf(entity)));
+    const digest = hash.digest();
+    if (own === null) this.#sha256 = digest;
+    return digest;
+  }
+}
+
+export class ExpectedContents {
+  readonly #entities: ReadonlyMap<string, Entity>;
+  #index: PartIndex | undefined;
+  #whole: Shared | undefined;
+  /** By the ids of the policies. */
+  readonly #parts = new Map<string, Shared>();
+
+  /** @param entities must not change while this object is in use */
+  constructor(entities: ReadonlyMap<string, Entity>) {
+    this.#entities = entities;
+  }
+
+  async matches(router: Pick<RouterView, 'id' | 'scope'>, report: ContentsReport): Promise<boolean> {
+    const { shared, own } = router.scope === 'own' ? this.#partOf(router.id) : this.#wholeModel();
+    return 'entitiesSum' in report
+      ? report.entitiesSum === (await shared.sumWith(own))
+      : report.entitiesSha256 === (await shared.sha256With(own));
+  }
+
+  #wholeModel(): { readonly shared: Shared; readonly own: null } {
+    this.#whole ??= new Shared(this.#entities.values());
+    return { shared: this.#whole, own: null };
+  }
+
+  #partOf(router: string): { readonly shared: Shared; readonly own: Entity | null } {
+    this.#index ??= new PartIndex(this.#entities);
+    const found = this.#index.find(router);
+    const policies = found?.policies ?? [];
+    const key = policies.map(({ id }) => id).join(' ');
+    const shared = this.#parts.get(key) ?? new Shared(this.#index.joinedBy(policies));
+    this.#parts.set(key, shared);
+    return { shared, own: found?.self ?? null };
+  }
+}
+
+function inserted(sorted: readonly Entity[], entity: Entity): readonly Entity[] {
+  const next = sorted.findIndex((each) => byKindAndId(entity, each) < 0);
+  return sorted.toSpliced(next < 0 ? sorted.length : next, 0, entity);
+}
+
+/** Lets other work have its turn between slices. */
+async function inSlices(entities: readonly Entity[], work: (entity: Entity) => void): Promise<void> {
+  for (let from = 0; from < entities.length; from += limits.sliceEntities) {
+    if (from > 0) await nextTurn();
+    for (const entity of entities.slice(from, from + limits.sliceEntities)) work(entity);
+  }
+}
+
+/** Keeps results as long as the copy of the model: groups of routers share entities, and most survive from position to position. */
+function cached<Value>(make: (entity: Entity) => Value): (entity: Entity) => Value {
+  const known = new WeakMap<Entity, Value>();
+  return (entity) => {
+    const value = known.get(entity) ?? make(entity);
+    known.set(entity, value);
+    return value;
+  };
+}
+
+const cachedTerm = cached(termOf);
+const cachedText = cached(hashedText);
