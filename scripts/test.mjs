@@ -14,6 +14,8 @@ const passedTest = /^\s*✔ /;
 const failedLine =
   /^\s*(\d+) (tests? failed|uncaught exceptions?|unhandled rejections?|tests? (remaining|pending)|test files? .*)/;
 
+const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'TOKEN', 'CA', 'CERT', 'KEY'];
+
 function count(lines, pattern) {
   return lines.reduce((sum, line) => sum + Number(pattern.exec(line)?.[1] ?? 0), 0);
 }
@@ -31,6 +33,8 @@ const ava = spawn(
       ...process.env,
       // The tour in the README sets this variable in the shell.
       QUORATE_CONFIG: undefined,
+      // The settings of the developer's NATS tools would be a fallback for every command.
+      ...Object.fromEntries(natsVariables.map((name) => [`NATS_${name}`, undefined])),
       // React as it is shipped; its development build draws much more slowly.
       NODE_ENV: 'production',
       // Tests trust only certificates that they make, and each process would parse these at its start.

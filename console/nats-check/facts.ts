@@ -16,7 +16,9 @@ export interface ServerFacts {
   readonly url: string;
   readonly isLoopback: boolean;
   /** The server's answer before any login. */
-  readonly probe: { readonly ok: true; readonly value: ServerProbe } | { readonly ok: false; readonly reason: string };
+  readonly probe:
+    | { readonly ok: true; readonly value: ServerProbe }
+    | { readonly ok: false; readonly reason: string; readonly remedy?: string | undefined };
   /** The result of connecting with the given credentials. */
   readonly connection:
     | {

@@ -1,7 +1,7 @@
 /** Tests each NATS server: its own description, login, permissions, speed, and whether messages reach the other servers. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
-import { toQuorateError } from '../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import {
   type ConnectionOptions,
   type NatsConnection,
@@ -59,7 +59,12 @@ async function logIn(
 ): Promise<{ readonly facts: ServerFacts; readonly isAccepted: boolean }> {
   const probe = await probeServer(url, tls, options.timeoutMs).then(
     (value) => ({ ok: true, value }) as const,
-    (error: unknown) => ({ ok: false, reason: reasonOf(error) }) as const,
+    (error: unknown) =>
+      ({
+        ok: false,
+        reason: reasonOf(error),
+        remedy: error instanceof QuorateError ? error.remedy : undefined,
+      }) as const,
   );
   const facts: ServerFacts = { url, isLoopback: isLoopback(url), probe, connection: null };
   if (!probe.ok) return { facts, isAccepted: false };
@@ -219,7 +224,12 @@ function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
   // A missing file is named before any server is tried.
   fileGiven(credsFile);
   return {
-    tls: tls && { ca: fileGiven(tls.caFile), cert: fileGiven(tls.certFile), key: fileGiven(tls.keyFile) },
+    tls: tls && {
+      ca: fileGiven(tls.caFile),
+      cert: fileGiven(tls.certFile),
+      key: fileGiven(tls.keyFile),
+      handshakeFirst: tls.handshakeFirst,
+    },
     certificates: expiriesOf({ credsFile, tls }),
   };
 }

@@ -5,6 +5,7 @@ import {
   maxPayloadNeededBytes,
   natsRoundTripFailMs,
   natsRoundTripWarnMs,
+  natsServerVersionAdvised,
   natsServerVersionMin,
 } from '../../messaging/nats/needs.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
@@ -43,7 +44,7 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
     return fail(
       check,
       `${url} does not answer: ${probe.reason}`,
-      'Check the address, the server, and the network and firewalls on the way.',
+      probe.remedy ?? 'Check the address, the server, and the network and firewalls on the way.',
     );
   const { version, server_name: name, server_id: id } = probe.value.info;
   // A server without a configured name uses its id as its name.
@@ -53,24 +54,38 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
   return ok(check, `${url} accepts the connection: ${server}`);
 }
 
+function isBefore(version: string, [majorMin, minorMin]: readonly [number, number]): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  return major < majorMin || (major === majorMin && minor < minorMin);
+}
+
+/** The finding about a version of nats-server that is too old or not advised; none for any other. */
+export function oldVersionFindings(where: string, version: string): readonly Finding[] {
+  const check = 'nats-version';
+  const said = `${where} runs nats-server ${version}`;
+  if (isBefore(version, natsServerVersionMin))
+    return [fail(check, said, `Quorate needs ${natsServerVersionMin.join('.')} or later.`)];
+  if (!isBefore(version, natsServerVersionAdvised)) return [];
+  return [
+    warn(
+      check,
+      `${said}, on which rotating a controller's key can cut that controller off until its NATS server restarts`,
+      `Upgrade to nats-server ${natsServerVersionAdvised.join('.')} or later.`,
+    ),
+  ];
+}
+
 function versionFindings(servers: readonly ServerFacts[]): readonly Finding[] {
   const check = 'nats-version';
-  const [majorMin, minorMin] = natsServerVersionMin;
   const all = heard(servers);
-  const old = all.filter(({ probe }) => {
-    const [major = 0, minor = 0] = probe.info.version.split('.').map(Number);
-    return major < majorMin || (major === majorMin && minor < minorMin);
-  });
-  const oldFindings = old.map(({ url, probe }) =>
-    fail(check, `${url} runs nats-server ${probe.info.version}`, `Quorate needs ${majorMin}.${minorMin} or later.`),
-  );
+  const oldFindings = all.flatMap(({ url, probe }) => oldVersionFindings(url, probe.info.version));
   const versions = [...new Set(all.map(({ probe }) => probe.info.version))];
   if (versions.length > 1)
     return [
       ...oldFindings,
       warn(check, `the servers run different versions: ${listed(versions)}`, 'Finish the upgrade of the NATS servers.'),
     ];
-  return old.length > 0 || versions.length === 0
+  return oldFindings.length > 0 || versions.length === 0
     ? oldFindings
     : [ok(check, `nats-server ${versions[0]} on ${plural(all.length, 'server')}`)];
 }

@@ -2,9 +2,12 @@
  * Reads what a nats-server reveals before login: its first line, and its certificate if it uses TLS. This needs a plain socket,
  * because the client library exposes neither.
  */
+import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
-import { type DetailedPeerCertificate, connect as secure } from 'node:tls';
+import { type DetailedPeerCertificate, connect as secure, TLSSocket } from 'node:tls';
 import * as z from 'zod';
+import { QuorateError } from '../../messaging/errors.js';
+import { isWebSocket } from '../../messaging/nats/websocket.js';
 
 const infoSchema = z.object({
   server_id: z.string(),
@@ -44,26 +47,80 @@ export interface TlsGiven {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  readonly handshakeFirst?: boolean | undefined;
 }
 
 /** More than the first line of any server. */
 const infoBytesMax = 64 * 1024;
 const chainMax = 8;
 
-/** @throws Error with the reason if the server reveals nothing. */
+class Silence extends Error {}
+
+/** @throws Error with the reason if the server reveals nothing; a QuorateError if the remedy is known. */
 export async function probeServer(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
+  if (isWebSocket(url)) return probeWebSocket(url, tls, timeoutMs);
+  try {
+    return await probeSocket(url, tls, timeoutMs);
+  } catch (error) {
+    const isFirst = tls?.handshakeFirst === true;
+    // Each side waits for the other if only the server expects TLS first.
+    const mayBeOrder = isFirst
+      ? error instanceof Error && /wrong version/.test(error.message)
+      : error instanceof Silence;
+    const other =
+      mayBeOrder && (await probeSocket(url, { ...tls, handshakeFirst: !isFirst }, timeoutMs).catch(() => false));
+    if (other === false) throw error;
+    throw new QuorateError('nats-unreachable', `it greets ${isFirst ? 'before' : 'only after'} the TLS handshake`, {
+      remedy: isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
+    });
+  }
+}
+
+async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   const { hostname, port, protocol } = addressOf(url);
   const began = performance.now();
   const socket = connect({ host: hostname, port });
-  socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)));
+  const sockets = [socket];
+  const timer = setTimeout(() => sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  const secured = async (): Promise<TLSSocket> => {
+    const made = secureSocket(socket, hostname, tls);
+    sockets.push(made);
+    await once(made, 'secureConnect');
+    return made;
+  };
   try {
-    const info = await infoFrom(socket);
+    await once(socket, 'connect');
+    const first = tls?.handshakeFirst === true ? await secured() : null;
+    const info = await infoFrom(first ?? socket);
     // Time until the first line arrived: the TCP handshake and the line, at least one round trip.
     const roundTripMs = performance.now() - began;
-    const speaksTls = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
-    return { info, roundTripMs, tls: speaksTls ? await handshake(socket, hostname, tls) : null };
+    const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
+    const examined = first ?? (speaksTls ? await secured() : null);
+    return { info, roundTripMs, tls: examined && tlsOf(examined) };
   } finally {
-    socket.destroy();
+    clearTimeout(timer);
+    // The TLS socket goes first: Node crashes if the socket below it is destroyed while it still reads.
+    for (const each of sockets.toReversed()) each.destroy();
+  }
+}
+
+async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
+  const { WebSocket } = await import('ws');
+  const began = performance.now();
+  const socket = new WebSocket(url, { ...examining(tls), maxPayload: infoBytesMax });
+  socket.on('error', () => undefined);
+  let found: ServerProbe['tls'] = null;
+  socket.once('upgrade', (response) => {
+    if (response.socket instanceof TLSSocket) found = tlsOf(response.socket);
+  });
+  const signal = AbortSignal.timeout(timeoutMs);
+  try {
+    const [greeting] = await once(socket, 'message', { signal });
+    return { info: infoIn(String(greeting)), roundTripMs: performance.now() - began, tls: found };
+  } catch (error) {
+    throw signal.aborted ? new Silence(`no answer within ${timeoutMs} ms`) : error;
+  } finally {
+    socket.terminate();
   }
 }
 
@@ -76,23 +133,26 @@ export function addressOf(url: string): {
   return { hostname: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 4222 : Number(port), protocol };
 }
 
-function infoFrom(socket: Socket): Promise<ServerInfo> {
-  return new Promise((resolve, reject) => {
+async function infoFrom(socket: Socket): Promise<ServerInfo> {
+  const greeting = await new Promise<string>((resolve, reject) => {
     let heard = '';
     const onData = (chunk: Buffer): void => {
       heard += chunk.toString('utf8');
-      const end = heard.indexOf('\r\n');
-      if (end < 0 && heard.length < infoBytesMax) return;
+      if (!heard.includes('\r\n') && heard.length < infoBytesMax) return;
       socket.off('data', onData);
-      const line = /^INFO (\{.*\})\s*$/.exec(heard.slice(0, Math.max(end, 0)));
-      const parsed = infoSchema.safeParse(parsedOrNothing(line?.[1] ?? ''));
-      if (parsed.success) resolve(parsed.data);
-      else reject(new Error('the answer is not from a nats-server'));
+      resolve(heard);
     };
     socket.on('data', onData);
     socket.once('error', reject);
     socket.once('close', () => reject(new Error('it closed the connection without an answer')));
   });
+  return infoIn(greeting);
+}
+
+function infoIn(greeting: string): ServerInfo {
+  const parsed = infoSchema.safeParse(parsedOrNothing(/^INFO (\{.*\})\s*\r\n/.exec(greeting)?.[1] ?? ''));
+  if (parsed.success) return parsed.data;
+  throw new Error('the answer is not from a nats-server');
 }
 
 function parsedOrNothing(text: string): unknown {
@@ -103,26 +163,19 @@ function parsedOrNothing(text: string): unknown {
   }
 }
 
-function handshake(socket: Socket, hostname: string, given: TlsGiven = {}): Promise<NonNullable<ServerProbe['tls']>> {
-  return new Promise((resolve, reject) => {
-    const secured = secure({
-      socket,
-      servername: isIP(hostname) === 0 ? hostname : undefined,
-      host: hostname,
-      ...given,
-      // The certificate is only examined: no data is sent over this connection.
-      rejectUnauthorized: false,
-    });
-    secured.once('secureConnect', () => {
-      const { authorizationError } = secured;
-      resolve({
-        certificates: chainOf(secured.getPeerCertificate(true)),
-        problem: secured.authorized ? null : String(authorizationError),
-      });
-      secured.destroy();
-    });
-    secured.once('error', reject);
-  });
+/** The certificate is only examined, so an untrusted one is accepted: no data is sent over this connection. */
+const examining = ({ ca, cert, key }: TlsGiven = {}) => ({ ca, cert, key, rejectUnauthorized: false });
+
+function secureSocket(socket: Socket, hostname: string, given: TlsGiven | undefined): TLSSocket {
+  const servername = isIP(hostname) === 0 ? hostname : undefined;
+  return secure({ socket, servername, host: hostname, ...examining(given) });
+}
+
+function tlsOf(socket: TLSSocket): NonNullable<ServerProbe['tls']> {
+  return {
+    certificates: chainOf(socket.getPeerCertificate(true)),
+    problem: socket.authorized ? null : String(socket.authorizationError),
+  };
 }
 
 function chainOf(first: DetailedPeerCertificate): readonly Certificate[] {

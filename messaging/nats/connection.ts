@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Authenticator,
-  connect,
+  connect as connectTcp,
   credsAuthenticator,
   type FirstConnectFn,
   type NatsConnection,
@@ -23,8 +23,10 @@ import { isHangUp, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
+import { asksForTls } from './security.js';
 import { addressOf, inOrder, ownFirst } from './server-order.js';
 import { watchOver } from './watchdog.js';
+import { connectWebSocket, usesWebSockets, webSocketUrlOf } from './websocket.js';
 
 export type { Msg, NatsConnection, Subscription } from 'nats';
 export { headers as natsHeaders } from 'nats';
@@ -68,12 +70,17 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   }
 }
 
+async function connect(options: NatsOptions): Promise<NatsConnection> {
+  return usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options);
+}
+
 /** Makes a trial connection to one server, and returns its error; null if the server accepted it. */
 async function tryServer(server: string, options: ConnectionOptions): Promise<QuorateError | null> {
   for (let trials = 1; ; trials += 1) {
     try {
       const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false });
-      const trial = await connect({ ...natsOptions, servers: [addressOf(server)], reconnect: false });
+      const address = usesWebSockets(options.servers) ? webSocketUrlOf(server, options.servers) : addressOf(server);
+      const trial = await connect({ ...natsOptions, servers: [address], reconnect: false });
       await trial.close();
       return null;
     } catch (error) {
@@ -195,6 +202,7 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
 function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<NatsOptions['tls']> {
   const now = tlsMaterial(files);
   return {
+    handshakeFirst: files.handshakeFirst,
     get ca() {
       return now().ca;
     },
@@ -205,14 +213,6 @@ function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<N
       return now().key;
     },
   };
-}
-
-/**
- * The library ignores the scheme and would accept a server without TLS. One `tls://` address therefore requires TLS of all
- * servers.
- */
-export function asksForTls(server: string): boolean {
-  return server.startsWith('tls://');
 }
 
 function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator'] {
@@ -265,6 +265,11 @@ export function asConnectionError(
   if (code === 'CERT_HAS_EXPIRED')
     return new QuorateError('nats-unreachable', `the certificate of the NATS server at ${where} has expired`, {
       remedy: 'Renew the certificate of the server, and reload the server.',
+      cause: error,
+    });
+  if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' && files.tls?.handshakeFirst === true)
+    return new QuorateError('nats-unreachable', `the NATS server at ${where} greets before the TLS handshake`, {
+      remedy: 'Leave out --tls-first, or set `handshake_first: true` in the `tls` block of the server.',
       cause: error,
     });
   if (strangersCodes.has(code))

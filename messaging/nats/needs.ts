@@ -13,3 +13,5 @@ export const controllerSubscriptionsNeeded = 32;
 export const routerSubscriptionsNeeded = 8;
 /** Major and minor version of nats-server. */
 export const natsServerVersionMin: readonly [number, number] = [2, 9];
+/** Before this version, rotating a controller's key can cut that controller off until its NATS server restarts. */
+export const natsServerVersionAdvised: readonly [number, number] = [2, 10];

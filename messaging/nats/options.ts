@@ -2,7 +2,7 @@
 import type { QuorateError } from '../errors.js';
 
 export interface ConnectionOptions {
-  /** `nats://host:port`, `tls://host:port` or `host:port`. */
+  /** `nats://host:port`, `tls://host:port` or `host:port`; or only WebSockets, `wss://host:port/path` and `ws://…`. */
   readonly servers: readonly string[];
   /** Shown by the NATS server in its list of connections. */
   readonly name: string;
@@ -17,7 +17,13 @@ export interface ConnectionOptions {
   readonly nkeySeedFile?: string;
   /** File made by `nsc`, holding a JWT and a seed. */
   readonly credsFile?: string;
-  readonly tls?: { readonly caFile?: string; readonly certFile?: string; readonly keyFile?: string };
+  readonly tls?: {
+    readonly caFile?: string;
+    readonly certFile?: string;
+    readonly keyFile?: string;
+    /** For servers with `handshake_first`, which send their greeting only after the TLS handshake. */
+    readonly handshakeFirst?: boolean;
+  };
   readonly connectTimeoutMs?: number;
   /** Prefers servers on this machine, then the others in the order given, instead of a random order. */
   readonly inOrder?: boolean;

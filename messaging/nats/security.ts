@@ -13,8 +13,16 @@ export function lacksOf(reached: readonly string[], credentials: Omit<Connection
   const isAuthenticated = [user, token, tokenFile, nkeySeedFile, credsFile, tls?.certFile].some(
     (each) => each !== undefined,
   );
-  const isEncrypted = tls !== undefined || reached.every((server) => server.startsWith('tls://'));
+  const isEncrypted = tls !== undefined || reached.every(asksForTls);
   return [...(isAuthenticated ? [] : ['authentication' as const]), ...(isEncrypted ? [] : ['tls' as const])];
+}
+
+/**
+ * The client library ignores the scheme `tls://` and would accept a server without TLS. One address with TLS therefore requires
+ * it of all servers.
+ */
+export function asksForTls(server: string): boolean {
+  return server.startsWith('tls://') || server.startsWith('wss://');
 }
 
 export function lackSentence(missing: readonly Lack[]): string {

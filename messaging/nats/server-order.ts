@@ -32,7 +32,8 @@ export function addressOf(server: string): string {
     .replace(/^.*(:\/\/|@)/, '')
     .replace(/\/.*$/, '')
     .toLowerCase();
-  return /:\d+$/.test(address) ? address : `${address}:${defaultPort}`;
+  const port = server.startsWith('wss://') ? 443 : server.startsWith('ws://') ? 80 : defaultPort;
+  return /:\d+$/.test(address) ? address : `${address}:${port}`;
 }
 
 /** The library calls this before each attempt to connect. Servers learned from other servers come after the configured ones. */

@@ -12,6 +12,7 @@ import {
   labelSchema,
   markColors,
   readContexts,
+  storeContext,
   writeContexts,
 } from '../config/contexts.js';
 import { configFilePath } from '../config/file.js';
@@ -58,6 +59,7 @@ const given = {
   tlsCa: asFlag(clientSettings.tlsCa),
   tlsCert: asFlag(clientSettings.tlsCert),
   tlsKey: asFlag(clientSettings.tlsKey),
+  tlsFirst: asFlag(clientSettings.tlsFirst),
   as: asFlag(clientSettings.as),
 } as const;
 
@@ -116,8 +118,7 @@ export const contextAddCommand = defineCommand({
     if (contexts.byName[values.name] !== undefined && !values.replace)
       throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
     const context = { ...contextFrom(values), ...markFrom(values) };
-    const current = contexts.current ?? values.name;
-    writeContexts(path, { current, byName: { ...contexts.byName, [values.name]: context } });
+    const current = storeContext(path, values.name, context);
     if (out.json) out.printJson({ name: values.name, current: current === values.name, context });
     else out.print(`Context ${values.name} is kept in ${path}${current === values.name ? ', and in use' : ''}.`);
     if (current === values.name) warnOfConfigFile({ out, env }, current);
@@ -142,6 +143,7 @@ function contextFrom(values: Partial<Given>): Context {
     'tls.caFile': file(values.tlsCa),
     'tls.certFile': file(values.tlsCert),
     'tls.keyFile': file(values.tlsKey),
+    'tls.first': values.tlsFirst === true ? 'true' : undefined,
     as: values.as,
     timeout: undefined,
   };

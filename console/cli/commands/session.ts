@@ -97,7 +97,7 @@ export function connectionOptions(given: ConnectionSettings): Omit<ConnectionOpt
       remedy: 'Give it with --password-file or QUORATE_PASSWORD.',
     });
   }
-  const { tlsCa, tlsCert, tlsKey } = given;
+  const { tlsCa, tlsCert, tlsKey, tlsFirst } = given;
   const options: Omit<ConnectionOptions, 'name'> = {
     servers: given.nats,
     user: given.user,
@@ -108,9 +108,9 @@ export function connectionOptions(given: ConnectionSettings): Omit<ConnectionOpt
     nkeySeedFile: given.nkeySeedFile,
     credsFile: given.credsFile,
     tls:
-      tlsCa === undefined && tlsCert === undefined && tlsKey === undefined
+      tlsCa === undefined && tlsCert === undefined && tlsKey === undefined && !tlsFirst
         ? undefined
-        : { caFile: tlsCa, certFile: tlsCert, keyFile: tlsKey },
+        : { caFile: tlsCa, certFile: tlsCert, keyFile: tlsKey, handshakeFirst: tlsFirst || undefined },
   };
   const missing = lacksOf(options.servers, options);
   if (missing.length > 0 && !given.insecure)

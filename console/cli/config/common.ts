@@ -73,7 +73,7 @@ export const connectionSettings = {
     group: 'Connection',
     repeatable: true,
     describe:
-      'Addresses of the servers of one NATS cluster; a controller tries them in this order, everything else in random order',
+      'Addresses of the servers of one NATS cluster (nats:// or tls://; except for a controller, also ws:// or wss://); a controller tries them in this order, everything else in random order. NATS_URL, and then the selected context of the nats CLI, take the place of the default',
     defaultText: defaultServer,
     schema: list(natsUrl()).default([defaultServer]),
   }),
@@ -149,12 +149,21 @@ export const connectionSettings = {
     placeholder: 'FILE',
     group: 'Connection',
     completes: 'file',
-    describe: 'Credentials file made by nsc, with a JWT and a seed',
+    describe:
+      'Credentials file with a JWT and a seed, as made by `quorate auth` or nsc; NATS_CREDS is the last fallback',
     schema: path.optional(),
   }),
   tlsCa: tlsSetting('ca', 'Certificate authority that must have signed the certificate of the NATS server'),
   tlsCert: tlsSetting('cert', 'Certificate to show to the NATS server'),
   tlsKey: tlsSetting('key', 'Private key of --tls-cert'),
+  tlsFirst: setting({
+    flag: 'tls-first',
+    env: 'QUORATE_TLS_FIRST',
+    key: 'tls.first',
+    group: 'Connection',
+    describe: 'Make the TLS handshake before the greeting, for NATS servers with `handshake_first`',
+    schema: onOff,
+  }),
   insecure: setting({
     flag: 'insecure',
     env: 'QUORATE_INSECURE',
@@ -341,7 +350,7 @@ function natsUrl(): typeof anyText {
     });
 }
 
-const natsSchemes: ReadonlySet<string> = new Set(['nats:', 'tls:']);
+const natsSchemes: ReadonlySet<string> = new Set(['nats:', 'tls:', 'ws:', 'wss:']);
 
 function parseUrl(given: string): URL | null {
   return URL.parse(given.includes('://') ? given : `nats://${given}`);

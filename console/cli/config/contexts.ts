@@ -30,6 +30,7 @@ export const contextKeys = [
   'tls.caFile',
   'tls.certFile',
   'tls.keyFile',
+  'tls.first',
   'as',
   'timeout',
 ] as const;
@@ -88,6 +89,14 @@ export function writeContexts(path: string, { current, byName }: Contexts): void
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(beside, toYaml({ current, contexts: byName }), { mode: 0o600 });
   renameSync(beside, path);
+}
+
+/** Adds or replaces a context. The first context is put in use. Returns the name of the one in use. */
+export function storeContext(path: string, name: string, context: Context): string {
+  const contexts = readContexts(path);
+  const current = contexts.current ?? name;
+  writeContexts(path, { current, byName: { ...contexts.byName, [name]: context } });
+  return current;
 }
 
 /**

@@ -24,6 +24,9 @@ export function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
   return ['quorate.yaml', join(userFolder('config', env), 'config.yaml')];
 }
 
+/** Config files of the services on a host, as `quorate deploy` and the shipped units name them. */
+export const hostConfigPaths = { controller: '/etc/quorate/quorate.yaml', router: '/etc/quorate/router.yaml' } as const;
+
 /** The path that the user named, even if no such file exists; otherwise the first usual path that exists. */
 export function configFilePath(given: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
   return given ?? defaultConfigPaths(env).find((each) => existsSync(each));

@@ -1,4 +1,7 @@
-/** Resolves settings: flag, then environment variable, then config file, then default. Errors name the source. */
+/**
+ * Resolves settings: flag, then environment variable, then config file, then the settings of the NATS tools, then default. Errors
+ * name the source.
+ */
 import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/text/schema-problem.js';
 import type { ConfigFile } from './file.js';
@@ -9,9 +12,11 @@ export interface Sources {
   readonly flags: Readonly<Record<string, unknown>>;
   readonly env: NodeJS.ProcessEnv;
   readonly file: ConfigFile | null;
+  /** Values from the settings of the NATS tools, by the name of Quorate's own environment variable. */
+  readonly fallback?: ReadonlyMap<string, Given>;
 }
 
-interface Given {
+export interface Given {
   readonly raw: unknown;
   /** Name of the source in an error: `--timeout`, `QUORATE_TIMEOUT`, `quorate.yaml:3: timeout`. */
   readonly source: string;
@@ -43,7 +48,7 @@ export function resolveSettings<Table extends SettingTable>(table: Table, source
   return values as SettingValues<Table>;
 }
 
-function find(setting: Setting<unknown>, { flags, env, file }: Sources): Given | undefined {
+function find(setting: Setting<unknown>, { flags, env, file, fallback }: Sources): Given | undefined {
   const flag = setting.flag === undefined ? undefined : withoutLineEnd(flags[setting.flag]);
   if (flag !== undefined) return { raw: flag, source: `--${setting.flag}` };
   const variable = setting.env === undefined ? undefined : withoutLineEnd(env[setting.env]);
@@ -51,7 +56,7 @@ function find(setting: Setting<unknown>, { flags, env, file }: Sources): Given |
   const value = setting.key === undefined ? undefined : file?.get(setting.key);
   if (value !== undefined && file !== null)
     return { raw: value, source: `${file.where(setting.key ?? '')}: ${setting.key}` };
-  return undefined;
+  return fallback?.get(setting.env ?? '');
 }
 
 /** Removes line ends: a file of variables saved on Windows leaves an invisible carriage return at the end of each value. */
@@ -63,10 +68,11 @@ function withoutLineEnd(raw: unknown): unknown {
  * Source of a setting's value, for messages: `--cluster`, `QUORATE_CLUSTER`, `./quorate.yaml`, `context prod`; undefined for a
  * default.
  */
-export function sourceOf(setting: Setting<unknown>, { flags, env, file }: Sources): string | undefined {
+export function sourceOf(setting: Setting<unknown>, { flags, env, file, fallback }: Sources): string | undefined {
   if (setting.flag !== undefined && flags[setting.flag] !== undefined) return `--${setting.flag}`;
   if (setting.env !== undefined && (env[setting.env] ?? '') !== '') return setting.env;
-  return setting.key !== undefined && file?.get(setting.key) !== undefined ? file.title : undefined;
+  if (setting.key !== undefined && file?.get(setting.key) !== undefined) return file.title;
+  return fallback?.get(setting.env ?? '')?.source;
 }
 
 interface Issue {

@@ -1,7 +1,8 @@
 /** `quorate check nats`: tests whether the NATS servers meet the needs of a deployment. */
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import type { Role } from '../../../nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
-import { clientSettings, connectionSettings, setting } from '../../config/common.js';
+import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
 import { findingLines } from '../../output/operation-lines.js';
 import { defineCommand, defineGroup } from '../command.js';
@@ -18,11 +19,40 @@ export const checkGroup = defineGroup({
   ],
 });
 
+/** The id of a service, where `quorate node` or `quorate router` would find it. */
+const configuredId = (env: string, key: string) =>
+  setting({
+    env,
+    key,
+    group: 'Options',
+    hidden: true,
+    describe: 'Id of the service whose credentials these are',
+    schema: text(identifierSchema).optional(),
+  });
+
+interface Named {
+  readonly role?: Role | undefined;
+  readonly id?: string | undefined;
+  readonly as?: string | undefined;
+  readonly controllerId?: string | undefined;
+  readonly routerId?: string | undefined;
+}
+
+/** Whose credentials are tested. Those of a context, and those with an operator's name, are an operator's. */
+function holderOf(given: Named, isContext: boolean): { readonly role: Role; readonly name: string } {
+  const ids = { controller: given.controllerId, router: given.routerId };
+  const service = (['controller', 'router'] as const).find((each) => ids[each] !== undefined);
+  const role = given.role ?? (isContext || given.as !== undefined ? undefined : service) ?? 'operator';
+  const isService = role === 'controller' || role === 'router';
+  return { role, name: given.id ?? (isService ? (ids[role] ?? 'check') : clientSettings.as.schema.parse(given.as)) };
+}
+
 export const checkNatsCommand = defineCommand({
   path: ['check', 'nats'],
   summary: 'Test whether the NATS servers provide what a deployment needs',
   description:
-    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), the limits of payload, subscriptions and connections that apply after login, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which somebody would hear it are named, and not tested. Exit code 1 if something fails.',
+    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), the limits of payload, subscriptions and connections that apply after login, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which somebody would hear it are named, and not tested. On the host of a controller or router it needs no options: it reads the config file in /etc/quorate, and tests as that service. Exit code 1 if something fails.',
+  readsHostConfig: true,
   settings: {
     role: setting({
       flag: 'role',
@@ -30,20 +60,23 @@ export const checkNatsCommand = defineCommand({
       group: 'Options',
       choices: ['controller', 'router', 'operator', 'read-only'],
       describe:
-        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing)',
+        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service',
       defaultText: 'operator',
-      schema: choice(['controller', 'router', 'operator', 'read-only']).default('operator'),
+      schema: choice(['controller', 'router', 'operator', 'read-only']).optional(),
     }),
     id: setting({
       flag: 'id',
       placeholder: 'NAME',
       group: 'Options',
-      describe: 'Id of the controller or router, or name of the operator, whose credentials these are',
+      describe:
+        'Id of the controller or router, or name of the operator, whose credentials these are; `node.id` or `router.id` of the config file also gives it',
       defaultText: 'for an operator --as, else "check"',
       schema: text(identifierSchema).optional(),
     }),
+    controllerId: configuredId(controllerIdFlag.env, controllerIdFlag.key),
+    routerId: configuredId('QUORATE_ROUTER_ID', 'router.id'),
     ...connectionSettings,
-    as: clientSettings.as,
+    as: setting({ ...clientSettings.as, schema: text(identifierSchema).optional() }),
     context: clientSettings.context,
     timeoutMs: setting({
       ...clientSettings.timeoutMs,
@@ -53,6 +86,7 @@ export const checkNatsCommand = defineCommand({
     }),
   },
   examples: [
+    { comment: 'On the host of a controller or router, as root', line: 'quorate check nats' },
     {
       comment: 'What controller ctrl1 needs, of all three servers',
       line: 'quorate check nats --nats tls://10.0.0.1:4222,tls://10.0.0.2:4222,tls://10.0.0.3:4222 --role controller --id ctrl1 --tls-ca ca.pem --nkey-seed-file ctrl1.seed',
@@ -62,14 +96,12 @@ export const checkNatsCommand = defineCommand({
       line: 'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
     },
   ],
-  async run({ out }, given) {
+  async run({ out, target }, given) {
     const [{ gatherNats }, { judgeNats }] = await Promise.all([
       import('../../../nats-check/gather.js'),
       import('../../../nats-check/judge.js'),
     ]);
-    const { role } = given;
-    const isOperator = role === 'operator' || role === 'read-only';
-    const name = given.id ?? (isOperator ? given.as : 'check');
+    const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);
     const facts = await out.during(
       `Trying ${plural(given.nats.length, 'NATS server')}`,

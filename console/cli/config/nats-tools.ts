@@ -1,0 +1,96 @@
+/**
+ * The last fallback for connection settings: the environment variables and the contexts of the `nats` CLI. They never apply to
+ * servers that a config file or a context of Quorate names, so credentials go only to the servers that they were meant for.
+ */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import * as z from 'zod';
+import { QuorateError } from '../../../messaging/errors.js';
+import { readTextFile } from '../../../messaging/text/text-file.js';
+import { userFolder } from '../../user-folders.js';
+import { connectionSettings as own } from './common.js';
+import { type Given, type Sources, sourceOf } from './resolve.js';
+import type { Setting } from './setting.js';
+
+interface Equivalent {
+  readonly setting: Setting<unknown>;
+  readonly variable?: string;
+  /** Field of a context of the `nats` CLI. */
+  readonly field: string;
+}
+
+const address: Equivalent = { setting: own.nats, variable: 'NATS_URL', field: 'url' };
+const credentials: readonly Equivalent[] = [
+  { setting: own.credsFile, variable: 'NATS_CREDS', field: 'creds' },
+  { setting: own.nkeySeedFile, variable: 'NATS_NKEY', field: 'nkey' },
+  { setting: own.user, variable: 'NATS_USER', field: 'user' },
+  { setting: own.password, variable: 'NATS_PASSWORD', field: 'password' },
+  { setting: own.token, variable: 'NATS_TOKEN', field: 'token' },
+];
+const tls: readonly Equivalent[] = [
+  { setting: own.tlsCa, variable: 'NATS_CA', field: 'ca' },
+  { setting: own.tlsCert, variable: 'NATS_CERT', field: 'cert' },
+  { setting: own.tlsKey, variable: 'NATS_KEY', field: 'key' },
+  { setting: own.tlsFirst, field: 'tls_first' },
+];
+const ownCredentials = [own.credsFile, own.nkeySeedFile, own.user, own.token, own.tokenFile];
+
+/**
+ * `readsContext` is false for controllers and routers: a context that somebody selects in a shell must not move a service.
+ * @throws QuorateError `invalid-config` if the selected context of the `nats` CLI is needed and cannot be read.
+ */
+export function withNatsTools(sources: Sources, readsContext: boolean): Sources {
+  const { flags, env, file } = sources;
+  if (file?.get(own.nats.key ?? '') !== undefined) return sources;
+  const hasAddress = sourceOf(own.nats, sources) !== undefined;
+  const toolsAddress = fromVariables([address], env);
+  // The variables belong to the servers in NATS_URL, if it is set.
+  if (hasAddress && toolsAddress.length > 0) return sources;
+  const context = readsContext && !hasAddress && toolsAddress.length === 0 ? selectedContext(env) : null;
+  const hasCredentials = ownCredentials.some((setting) => sourceOf(setting, sources) !== undefined);
+  const named = fromVariables(credentials, env);
+  const fallback = new Map([
+    ...fromContext([address, ...tls], context),
+    ...toolsAddress,
+    ...fromVariables(tls, env),
+    ...(hasCredentials ? [] : named.length > 0 ? named : fromContext(credentials, context)),
+  ]);
+  return { flags, env, file, fallback };
+}
+
+type Entry = readonly [string, Given];
+
+function entryOf({ setting }: Equivalent, raw: unknown, source: string): readonly Entry[] {
+  return raw === undefined || raw === null || raw === '' ? [] : [[setting.env ?? '', { raw, source }]];
+}
+
+function fromVariables(equivalents: readonly Equivalent[], env: NodeJS.ProcessEnv): readonly Entry[] {
+  return equivalents.flatMap((each) => entryOf(each, env[each.variable ?? '']?.trim(), each.variable ?? ''));
+}
+
+function fromContext(equivalents: readonly Equivalent[], context: NatsContext | null): readonly Entry[] {
+  if (context === null) return [];
+  return equivalents.flatMap((each) => entryOf(each, context.fields[each.field], `nats context ${context.name}`));
+}
+
+interface NatsContext {
+  readonly name: string;
+  readonly fields: Readonly<Record<string, unknown>>;
+}
+
+const remedy = 'Select another one with `nats context select`, or name the servers with --nats.';
+
+function selectedContext(env: NodeJS.ProcessEnv): NatsContext | null {
+  const folder = join(dirname(userFolder('config', env)), 'nats');
+  const selection = join(folder, 'context.txt');
+  const name = env['NATS_CONTEXT'] || (existsSync(selection) ? readTextFile(selection, { remedy }).trim() : '');
+  if (name === '') return null;
+  const path = join(folder, 'context', `${name}.json`);
+  const text = readTextFile(path, { what: 'the context of the nats CLI', remedy });
+  try {
+    return { name, fields: z.record(z.string(), z.unknown()).parse(JSON.parse(text)) };
+  } catch {
+    // The parser's message would quote the file, which may hold a password.
+    throw new QuorateError('invalid-config', `the context of the nats CLI ${path} is not a JSON object`, { remedy });
+  }
+}

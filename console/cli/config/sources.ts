@@ -1,0 +1,63 @@
+/** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
+import { existsSync } from 'node:fs';
+import type { Command } from '../commands/command.js';
+import { clientSettings, configSetting, connectionSettings } from './common.js';
+import { chooseContext, contextsPath, withContext } from './contexts.js';
+import { type ConfigFile, configFilePath, hostConfigPaths, loadConfigFile } from './file.js';
+import { withNatsTools } from './nats-tools.js';
+import { resolveSettings, type Sources, sourceOf } from './resolve.js';
+import { type Rivals, rivalsOf, saysWhere } from './target.js';
+
+type Choose = (rivals: Rivals, contextName: string) => Promise<'file' | 'context'>;
+
+export async function sourcesOf(
+  command: Command,
+  flags: Sources['flags'],
+  env: NodeJS.ProcessEnv,
+  choose: Choose = () => Promise.resolve('file'),
+): Promise<Sources> {
+  // A command that reads nothing from the config file must not fail because of it.
+  if (Object.values(command.settings).every(({ key }) => key === undefined)) return { flags, env, file: null };
+  const { config } = resolveSettings({ config: configSetting }, { flags, env, file: null });
+  const found = await load(configFilePath(config, env));
+  const isClient = asksControllers(command);
+  const file = isClient ? await inContext({ flags, env, file: found }, config !== undefined, choose) : found;
+  const sources = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
+  return command.settings['credsFile'] === connectionSettings.credsFile ? withNatsTools(sources, isClient) : sources;
+}
+
+export function asksControllers(command: Command): boolean {
+  return command.settings['context'] === clientSettings.context;
+}
+
+async function load(path: string | undefined): Promise<ConfigFile | null> {
+  if (path === undefined) return null;
+  // All commands share one config file, so it may hold the keys of any of them.
+  const { commands } = await import('../commands/index.js');
+  const keys = commands.flatMap((each) => Object.values(each.settings)).flatMap(({ key }) => key ?? []);
+  return loadConfigFile(path, new Set(keys));
+}
+
+function hostFileFor(command: Command, sources: Sources): string | undefined {
+  if (command.readsHostConfig !== true || sourceOf(connectionSettings.nats, sources) !== undefined) return undefined;
+  return Object.values(hostConfigPaths).find((path) => existsSync(path));
+}
+
+/**
+ * Chooses between the config file and a context. A context named by the user wins, then a file named by the user. A file that was
+ * only found wins over the context in use if it has connection settings, unless their clusters differ: then the operator chooses.
+ */
+async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
+  const { file, env, flags } = sources;
+  const path = contextsPath(env);
+  const { context: named } = resolveSettings({ context: clientSettings.context }, { ...sources, file: null });
+  if (named === undefined && isFileNamed) return file;
+  const chosen = chooseContext(named, path);
+  if (chosen === null) return file;
+  const { name, context } = chosen;
+  const inPlace = withContext(file, name, context, path);
+  if (named !== undefined || file === null || !saysWhere(file)) return inPlace;
+  const isClusterNamed = flags['cluster'] !== undefined || (env['QUORATE_CLUSTER'] ?? '') !== '';
+  const rivals = isClusterNamed ? null : rivalsOf(sources, name, context, path);
+  return rivals !== null && (await choose(rivals, name)) === 'context' ? inPlace : file;
+}

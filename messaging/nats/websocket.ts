@@ -1,0 +1,57 @@
+/**
+ * Connections to the WebSocket port of nats-server, for networks that let only HTTPS through. The package `ws` provides the
+ * socket, because Node's own WebSocket accepts neither a certificate authority nor a client certificate.
+ */
+import { type NatsConnection, type ConnectionOptions as NatsOptions, wsconnect } from 'nats';
+import { QuorateError } from '../errors.js';
+import { addressOf } from './server-order.js';
+
+/** A server that hangs never confirms the close, and the library reconnects only after it. */
+const closeMaxMs = 250;
+
+export const isWebSocket = (server: string): boolean => /^wss?:\/\//.test(server);
+
+/** @throws QuorateError `invalid-config` if only some of the servers are WebSockets. */
+export function usesWebSockets(servers: readonly string[]): boolean {
+  const [one, other] = [servers.find(isWebSocket), servers.find((server) => !isWebSocket(server))];
+  if (one === undefined || other === undefined) return one !== undefined;
+  throw new QuorateError('invalid-config', `${one} is a WebSocket and ${other} is not`, {
+    remedy: 'Give either only ws:// and wss:// addresses, or none of them.',
+  });
+}
+
+/** The URL for `server`, which the library reports as HOST:PORT. `configured` are WebSockets. */
+export function webSocketUrlOf(server: string, configured: readonly string[]): string {
+  if (isWebSocket(server)) return server;
+  const scheme = configured.some((each) => each.startsWith('wss://')) ? 'wss' : 'ws';
+  return configured.find((each) => addressOf(each) === server) ?? `${scheme}://${server}`;
+}
+
+export async function connectWebSocket({ tls, ...options }: NatsOptions): Promise<NatsConnection> {
+  // As over TCP, settings for TLS or one address with TLS demand it of every server.
+  const plain = tls === undefined ? undefined : [options.servers ?? []].flat().find((each) => each.startsWith('ws://'));
+  if (plain !== undefined)
+    throw new QuorateError('invalid-config', `${plain} has no TLS, but other settings ask for it`, {
+      remedy: 'Give wss:// addresses, or leave out the settings for TLS.',
+    });
+  const { WebSocket } = await import('ws');
+  // The library reports every failure as "connection closed", so the socket's own error takes its place.
+  let socketError: Error | undefined;
+  const { waitOnFirstConnect: goesOn } = options;
+  const connecting = wsconnect({
+    ...options,
+    waitOnFirstConnect:
+      typeof goesOn === 'function' ? (failure) => goesOn({ ...failure, error: socketError ?? failure.error }) : goesOn,
+    wsFactory: async (url) => {
+      const settings = { ca: tls?.ca, cert: tls?.cert, key: tls?.key, closeTimeout: closeMaxMs };
+      const socket = new WebSocket(url, settings);
+      socketError = undefined;
+      socket.on('error', (error) => {
+        // The library itself abandons a socket that does not open in time.
+        if (!error.message.includes('closed before the connection')) socketError = error;
+      });
+      return { socket: socket as unknown as globalThis.WebSocket };
+    },
+  });
+  return connecting.catch((error: unknown) => Promise.reject(socketError ?? error));
+}

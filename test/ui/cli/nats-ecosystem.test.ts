@@ -1,0 +1,184 @@
+/** Quorate among the NATS tools and servers that a site already has: their variables and contexts, TLS first, WebSockets, 2.9. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import * as z from 'zod';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { connectionSettings } from '../../../console/cli/config/common.js';
+import { withContext } from '../../../console/cli/config/contexts.js';
+import { withNatsTools } from '../../../console/cli/config/nats-tools.js';
+import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { serverListsOf } from '../../../messaging/router/servers.js';
+import { findingSchema } from '../../../messaging/schemas/operations.js';
+import { findTool, toolPath } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
+import { type NatsServer, startNatsServer } from '../../support/nats.js';
+import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const folder = temporaryDirectory('ecosystem');
+
+function written(name: string, text: string): string {
+  const file = path.join(folder, name);
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, text);
+  return file;
+}
+
+written('nats/context.txt', 'edge\n');
+written('nats/context/edge.json', '{"url":"tls://a:1,tls://b:1","creds":"/edge.creds","user":"","tls_first":true}');
+written('nats/context/other.json', '{"url":"tls://other:1","user":"bob","password":"secret"}');
+written('nats/context/broken.json', '{"password":"secret"');
+
+function resolved(env: NodeJS.ProcessEnv, flags: Sources['flags'] = {}, file: Sources['file'] = null, isClient = true) {
+  const sources = withNatsTools({ flags, env: { XDG_CONFIG_HOME: folder, ...env }, file }, isClient);
+  const { nats, credsFile, user, password, tlsFirst } = resolveSettings(connectionSettings, sources);
+  return [nats.join(), credsFile, user, password, tlsFirst && 'first'].filter(Boolean).join(' ');
+}
+
+test('the settings of the NATS tools come last, and their credentials go only to their own servers', (t) => {
+  const variables = { NATS_URL: 'tls://url:1', NATS_CREDS: '/env.creds' };
+  const ownContext = withContext(null, 'prod', { nats: 'tls://prod:1' }, 'contexts.yaml');
+  t.is(resolved({}), 'tls://a:1,tls://b:1 /edge.creds first');
+  t.is(resolved({ NATS_CONTEXT: 'other' }), 'tls://other:1 bob secret');
+  t.is(resolved({ NATS_CONTEXT: 'other', NATS_CREDS: '/env.creds' }), 'tls://other:1 /env.creds');
+  t.is(resolved(variables), 'tls://url:1 /env.creds');
+  t.is(resolved({ NATS_URL: 'tls://url:1' }), 'tls://url:1');
+  t.is(resolved(variables, { user: 'alice' }), 'tls://url:1 alice');
+  t.is(resolved(variables, { nats: 'tls://flag:1' }), 'tls://flag:1');
+  t.is(resolved({ NATS_CREDS: '/env.creds' }, { nats: 'tls://flag:1' }), 'tls://flag:1 /env.creds');
+  t.is(resolved({}, { nats: 'tls://flag:1' }), 'tls://flag:1');
+  t.is(resolved(variables, {}, ownContext), 'tls://prod:1');
+  t.is(resolved({}, {}, null, false), 'nats://127.0.0.1:4222', 'a service ignores the selected context');
+  t.is(resolved(variables, {}, null, false), 'tls://url:1 /env.creds');
+});
+
+test('a wrong setting of the NATS tools is named by its source, without its secrets', (t) => {
+  t.throws(() => resolved({ NATS_URL: 'http://a' }), { message: /^NATS_URL: .* is not an address/ });
+  t.throws(() => resolved({ NATS_URL: 'nats://bob:secret@a' }), { message: /^NATS_URL: "nats:\/\/\*\*\*@a" holds/ });
+  t.throws(() => resolved({ NATS_CONTEXT: 'gone' }), { message: /gone\.json .*does not exist/ });
+  t.throws(() => resolved({ NATS_CONTEXT: 'broken' }), { message: /broken\.json is not a JSON object$/ });
+});
+
+test('a router keeps to WebSockets if it is configured with them, and to TCP otherwise', (t) => {
+  const controllers = [{ addresses: ['tls://a:4222', 'wss://b'] }];
+  const listsFor = (server: string) =>
+    serverListsOf({ configured: [server], hasTlsSettings: true, list: { controllers } as never }, () => 0);
+  t.deepEqual(listsFor('wss://own'), [['wss://own', 'wss://b']]);
+  t.deepEqual(listsFor('tls://own'), [['tls://own', 'tls://a:4222']]);
+});
+
+const checkedSchema = z.object({ role: z.string(), name: z.string(), findings: z.array(findingSchema) });
+
+/** `problems` leaves out the findings that a single server on a busy machine always gets. */
+async function check(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
+  const { stdout, stderr } = await callQuorate(['check', 'nats', '--json', ...args], { env, timeoutMs: 60_000 });
+  if (stdout === '') throw new Error(stderr);
+  const { role, name, findings } = checkedSchema.parse(JSON.parse(stdout));
+  const problems = findings
+    .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers' && check !== 'nats-round-trip')
+    .map(({ outcome, sentence, remedy }) => `${outcome}: ${sentence}. ${remedy}`);
+  return { who: `${role} ${name}`, problems };
+}
+
+test.serial('check nats tests as the service of the config file, unless an operator is named', async (t) => {
+  const { url } = await startNatsServer();
+  const controller = ['--config', written('controller.yaml', `nats: ${url}\nnode:\n  id: ctrl7\n`)];
+  const router = ['--config', written('router.yaml', `nats: ${url}\nrouter:\n  id: edge-7\n`)];
+  t.is((await check(controller)).who, 'controller ctrl7');
+  t.is((await check(router)).who, 'router edge-7');
+  t.is((await check([...controller, '--as', 'alice'])).who, 'operator alice');
+  t.is((await check([...controller, '--role', 'router'])).who, 'router check');
+  t.is((await check([...controller, '--id', 'ctrl8'])).who, 'controller ctrl8');
+  const fromVariable = await check(['--as', 'alice'], { NATS_URL: url });
+  t.false(fromVariable.problems.join().includes('fail'), 'NATS_URL names the server');
+});
+
+const oldest = findTool('nats-server-2.9');
+
+(oldest === undefined ? test.serial.skip : test.serial)(
+  'nats-server 2.9 works, and check nats warns of it',
+  async (t) => {
+    const { url } = await startNatsServer({ program: oldest });
+    const { problems } = await check(['--nats', url]);
+    t.is(problems.length, 1);
+    t.regex(problems[0] ?? '', /^warn: .* runs nats-server 2\.9\..*Upgrade to nats-server 2\.10/);
+    await startController(['--nats', url], '--bootstrap');
+    t.is((await callQuorate(['model', 'create', 'service', '--name', 'web', '--nats', url])).code, 0);
+  },
+);
+
+const authority = makeAuthority('test', Date.now());
+const certificate = makeServerCertificate({ ...authority, name: 'test' }, ['127.0.0.1'], Date.now());
+const trusting = ['--tls-ca', written('ca.pem', authority.certificate)];
+const tls = `cert_file: "${written('server.pem', certificate.certificate)}", key_file: "${written('server.key', certificate.privateKey)}"`;
+
+async function startController(connection: readonly string[], mode = '--standalone'): Promise<void> {
+  await startQuorate(['node', '--id', 'ctrl1', '--data-dir', temporaryDirectory('data'), mode, ...connection]);
+  await eventually(async () => (await callQuorate(['model', 'list', 'service', ...connection])).code === 0, {
+    what: 'the controller to answer',
+    timeoutMs: 60_000,
+  });
+}
+
+const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding: 'utf8' }).includes('v2.9.');
+
+(isOldest ? test.serial.skip : test.serial)('a server that wants TLS first (from 2.10 on)', async (t) => {
+  const { url } = await startNatsServer({ config: `tls { ${tls}, handshake_first: true }` });
+  const server = ['--nats', url, ...trusting];
+  await startController([...server, '--tls-first']);
+  t.deepEqual((await check([...server, '--tls-first'])).problems, []);
+  t.regex(
+    (await check([...server, '--timeout', '2s'])).problems.join(),
+    /only after the TLS handshake\. Give --tls-first/,
+  );
+
+  const env = { XDG_CONFIG_HOME: temporaryDirectory('config') };
+  await callQuorate(['context', 'add', 'first', ...server, '--tls-first'], { env });
+  t.is((await callQuorate(['model', 'list', 'service'], { env })).code, 0);
+
+  const ordinary = ['--nats', (await startNatsServer({ config: `tls { ${tls} }` })).url, ...trusting, '--tls-first'];
+  t.regex((await check(ordinary)).problems.join(), /Leave out --tls-first/);
+  t.regex((await callQuorate(['status', ...ordinary, '--timeout', '2s'])).stderr, /Leave out --tls-first/);
+});
+
+async function startWebSocketServer(): Promise<NatsServer & { readonly wss: string }> {
+  const nats = await startNatsServer({ config: `websocket { listen: "127.0.0.1:-1", tls { ${tls} } }` });
+  const wss = await eventually(() => /wss:\/\/\S+/.exec(nats.logs())?.[0], { what: 'the WebSocket port' });
+  return Object.assign(nats, { wss });
+}
+
+test.serial('a router and the command line work through wss://', async (t) => {
+  t.timeout(120_000);
+  const nats = await startWebSocketServer();
+  const through = ['--nats', nats.wss, ...trusting];
+  await startController(['--nats', nats.url]);
+  await startQuorate(['router', '--id', 'edge-1', '--data-dir', temporaryDirectory('router'), ...through]);
+  t.is((await callQuorate(['model', 'create', 'service', '--name', 'web', ...through])).code, 0);
+  await eventually(async () => /edge-1\s+online\s+in sync/.test((await callQuorate(['routers', ...through])).stdout), {
+    what: 'the router to be in sync',
+    timeoutMs: 60_000,
+  });
+  t.deepEqual((await check(through)).problems, []);
+
+  const refusal = async (...args: readonly string[]) => (await callQuorate([...args, '--timeout', '2s'])).stderr;
+  t.regex(await refusal('status', '--nats', nats.wss), /not signed by a trusted authority/);
+  t.regex(await refusal('status', '--nats', `${nats.wss},${nats.url}`), /is a WebSocket and .* is not/);
+  t.regex(await refusal('status', '--nats', nats.wss.replace('wss', 'ws'), ...trusting), /ws:\/\/.* has no TLS/);
+  const controller = await callQuorate(['node', '--id', 'c', '--data-dir', temporaryDirectory('data'), ...through]);
+  t.regex(controller.stderr, /a controller cannot use the WebSocket/);
+});
+
+test.serial('a connection leaves a WebSocket server that hangs', async (t) => {
+  const [first, second] = [await startWebSocketServer(), await startWebSocketServer()];
+  const servers = [first.wss, second.wss];
+  const connection = await openConnection({ servers, name: 'test', inOrder: true, tls: { caFile: trusting[1] } });
+  t.is(`wss://${connection.getServer()}`, first.wss);
+  first.pause();
+  await eventually(() => `wss://${connection.getServer()}` === second.wss, { what: 'the move', timeoutMs: 20_000 });
+  await connection.close();
+  first.resume();
+});
