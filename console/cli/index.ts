@@ -11,11 +11,10 @@ import { type Completion, completeWords, type Question } from './commands/help/c
 import { renderHelp } from './commands/help/help.js';
 import { findCommand, type ParsedLine, parseLine } from './commands/parse.js';
 import { aborted } from './commands/signals.js';
-import { clientSettings, configSetting, outputSettings } from './config/common.js';
-import { chooseContext, contextsPath, withContext } from './config/contexts.js';
-import { type ConfigFile, configFilePath, loadConfigFile } from './config/file.js';
-import { resolveSettings, type Sources } from './config/resolve.js';
-import { type Rivals, rivalsOf, saysWhere, targetOf } from './config/target.js';
+import { outputSettings } from './config/common.js';
+import { resolveSettings } from './config/resolve.js';
+import { asksControllers, sourcesOf } from './config/sources.js';
+import { targetOf } from './config/target.js';
 import { chooseTarget } from './output/choose-target.js';
 import { type Io, Output, type OutputOptions } from './output/output.js';
 import { outputFailure, processIo } from './output/process-streams.js';
@@ -141,48 +140,6 @@ async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
   }
 }
 
-type Choose = (rivals: Rivals, contextName: string) => Promise<'file' | 'context'>;
-
-async function sourcesOf(
-  command: Command,
-  flags: Sources['flags'],
-  env: NodeJS.ProcessEnv,
-  choose: Choose = () => Promise.resolve('file'),
-): Promise<Sources> {
-  // A command that reads nothing from the config file must not fail because of it.
-  if (Object.values(command.settings).every(({ key }) => key === undefined)) return { flags, env, file: null };
-  const { config } = resolveSettings({ config: configSetting }, { flags, env, file: null });
-  const path = configFilePath(config, env);
-  const file = path === undefined ? null : loadConfigFile(path, allKeys((await allCommands()).commands));
-  const sources = { flags, env, file };
-  return asksControllers(command)
-    ? { flags, env, file: await inContext(sources, config !== undefined, choose) }
-    : sources;
-}
-
-function asksControllers(command: Command): boolean {
-  return command.settings['context'] === clientSettings.context;
-}
-
-/**
- * Chooses between the config file and a context. A context named by the user wins, then a file named by the user. A file that was
- * only found wins over the context in use if it has connection settings, unless their clusters differ: then the operator chooses.
- */
-async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
-  const { file, env, flags } = sources;
-  const path = contextsPath(env);
-  const { context: named } = resolveSettings({ context: clientSettings.context }, { ...sources, file: null });
-  if (named === undefined && isFileNamed) return file;
-  const chosen = chooseContext(named, path);
-  if (chosen === null) return file;
-  const { name, context } = chosen;
-  const inPlace = withContext(file, name, context, path);
-  if (named !== undefined || file === null || !saysWhere(file)) return inPlace;
-  const isClusterNamed = flags['cluster'] !== undefined || (env['QUORATE_CLUSTER'] ?? '') !== '';
-  const rivals = isClusterNamed ? null : rivalsOf(sources, name, context, path);
-  return rivals !== null && (await choose(rivals, name)) === 'context' ? inPlace : file;
-}
-
 /** Gives a command a short time after a signal to print a last message, then stops waiting for it. */
 async function tooSlowToStop(signal: AbortSignal): Promise<undefined> {
   await aborted(signal);
@@ -212,12 +169,6 @@ function refuseGroup(line: ParsedLine, out: Output, tree: Tree): ExitCode {
     .filter((each) => each.path.length > 1 && each.path[0] === line.command.path[0])
     .map((each) => each.path.at(-1));
   throw usageError(`\`quorate ${line.command.path.join(' ')}\` needs a command`, `It has ${names.join(', ')}.`);
-}
-
-/** Every key that any command reads, because all commands share one config file. */
-function allKeys(commands: readonly Command[]): ReadonlySet<string> {
-  const settings = commands.flatMap((each) => Object.values(each.settings));
-  return new Set(settings.flatMap((each) => (each.key === undefined ? [] : [each.key])));
 }
 
 async function printCompletions(words: readonly string[], io: Io, tree: Tree): Promise<ExitCode> {

@@ -1,6 +1,7 @@
 /** Chooses the NATS servers that a router tries, from its configuration and its list of controllers. Pure. */
-import { asksForTls } from '../nats/connection.js';
+import { asksForTls } from '../nats/security.js';
 import { addressOf } from '../nats/server-order.js';
+import { isWebSocket } from '../nats/websocket.js';
 import type { EndpointList } from '../schemas/router.js';
 
 export interface ServerSources {
@@ -13,13 +14,16 @@ export interface ServerSources {
 /**
  * Lists of servers, one for each connection to attempt, the preferred first. Configured servers come before learned ones, each
  * in random order to spread the routers. A connection demands TLS of all its servers or of none, so learned `tls://` addresses
- * get a list of their own if the configured servers need no TLS, such as a leaf node on the router's machine.
+ * get a list of their own if the configured servers need no TLS, such as a leaf node on the router's machine. A router that is
+ * configured with WebSockets keeps to them, because its network may allow nothing else.
  */
 export function serverListsOf(sources: ServerSources, random: () => number): readonly (readonly string[])[] {
   const { configured, hasTlsSettings, list } = sources;
   const known = new Set(configured.map(addressOf));
   const advertised = new Set((list?.controllers ?? []).flatMap(({ addresses }) => addresses));
-  const learned = [...advertised].filter((address) => address.trim() !== '' && !known.has(addressOf(address)));
+  const isUsable = (address: string): boolean =>
+    address.trim() !== '' && isWebSocket(address) === configured.some(isWebSocket);
+  const learned = [...advertised].filter((address) => isUsable(address) && !known.has(addressOf(address)));
   const isAllTls = hasTlsSettings || configured.some(asksForTls);
   const isApart = (address: string): boolean => !isAllTls && asksForTls(address);
   const shuffled = (servers: readonly string[]): readonly string[] =>

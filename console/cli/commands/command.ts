@@ -64,6 +64,8 @@ interface CommandText {
   readonly changes?: (words: readonly string[], flags: Sources['flags']) => boolean;
   /** The command normally ends by SIGINT, with exit code 0. */
   readonly runsUntilStopped?: boolean;
+  /** Without a config file, a context or --nats, the command reads the config file of the service on this host. */
+  readonly readsHostConfig?: boolean;
 }
 
 export interface CommandDefinition<Settings extends SettingTable, Arguments extends ArgumentTable> extends CommandText {

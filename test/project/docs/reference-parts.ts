@@ -79,7 +79,9 @@ export const referenceParts = {
 
 function settingRows(): readonly (readonly string[])[] {
   // Other commands read a controller's settings too, with other defaults, so `quorate node` goes first.
-  const keyed = [nodeCommand, ...commands].flatMap(allSettings).filter(({ key }) => key !== undefined);
+  const keyed = [nodeCommand, ...commands]
+    .flatMap(allSettings)
+    .filter(({ key, hidden }) => key !== undefined && hidden !== true);
   return [...Map.groupBy(keyed, ({ key }) => key)].map(([key, [first]]) => [
     code(key),
     first?.defaultText ?? '',

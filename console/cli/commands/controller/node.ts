@@ -259,6 +259,12 @@ export const nodeCommand = defineCommand({
         { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
       );
     }
+    // Routers learn the addresses of controllers, and those of earlier releases cannot use a list with a WebSocket.
+    const webSocket = [...given.nats, ...(given.advertise ?? [])].find((server) => /^wss?:/.test(server));
+    if (webSocket !== undefined)
+      throw new QuorateError('invalid-config', `a controller cannot use the WebSocket ${webSocket}`, {
+        remedy: 'Give the nats:// or tls:// address of that server.',
+      });
     await runDaemon(context, given, async ({ stop, logOutput, logFormat }) => {
       const { runController, timingOf } = await import('../../../../node/server/run.js');
       const nats = connectionOptions(given);
