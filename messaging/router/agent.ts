@@ -1,5 +1,6 @@
 /** The reference router: follows the model and logs what happens, without routing any traffic. */
-import { connectRouter, type RouterClient, type RouterLog, type RouterOptions } from './client.js';
+import { connectRouter } from './client.js';
+import type { RouterClient, RouterLog, RouterOptions } from './client-api.js';
 
 export interface RouterAgentConfig extends Omit<RouterOptions, 'log'> {
   readonly log: RouterLog;

@@ -1,11 +1,10 @@
-/** The router client: runs the pure state machine of `router-state.ts` with a NATS connection, a file and a clock. */
+/** The router client: runs the pure state machine of `router-state.ts` with a NATS connection, files and a clock. */
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
-import { type ConnectionOptions, openConnection } from '../nats/connection.js';
-import type { IndexType } from '../position.js';
-import { protocolVersion, supportedVersions, type VersionRange, versionRangeSchema } from '../protocol.js';
+import { openConnection } from '../nats/connection.js';
+import { protocolVersion, supportedVersions, versionRangeSchema } from '../protocol.js';
 import {
   type EndpointList,
   type HelloRequest,
@@ -14,17 +13,23 @@ import {
   type SyncRequest,
   syncReplySchema,
 } from '../schemas/router.js';
-import type { RouterAlarm } from './alerts.js';
+import type { ApplyHandler } from './applier.js';
 import { ChangeQueue } from './change-queue.js';
+import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
 import { Emitter } from './emitter.js';
-import { EndpointFileWriter, endpointFileName, readEndpointFile } from './endpoint-file.js';
+import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';
 import { RouterLink } from './link.js';
 import type { RouterLogCodeName } from './log-codes.js';
+import { type ModelFinding, readModelFile } from './model-file.js';
+import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
+import { partOf } from './part.js';
+import { Reporter } from './reporter.js';
 import {
+  type DiskInput,
   initialState,
   phaseOf,
   type RouterCounter,
@@ -37,78 +42,12 @@ import {
 } from './router-state.js';
 import { serverListsOf } from './servers.js';
 
-export type RouterLog = (
-  level: 'info' | 'warn' | 'error',
-  message: string,
-  fields?: Readonly<Record<string, unknown>>,
-) => void;
-
-export interface RouterOptions {
-  /** Name of the cluster whose controllers the router belongs to. */
-  readonly cluster: string;
-  /** Id of the router: 1 to 64 of the characters A-Z a-z 0-9 _ -. No two routers of one cluster may share an id. */
-  readonly id: string;
-  /** Addresses of NATS servers for the first connection, and as a fallback: `nats://host:port`. At least one. */
-  readonly servers: readonly string[];
-  /** User, token, NKey, creds file and TLS settings, as for every connection. */
-  readonly credentials?: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
-  /** Directory for the last good list of controllers; created if missing. Each router needs its own. */
-  readonly dataDirectory: string;
-  /** Version of the router's software, shown to operators. At most 64 characters. */
-  readonly version?: string;
-  /** Range of protocol versions to offer. Default: all that this client understands. */
-  readonly protocol?: VersionRange;
-  /**
-   * Part of the model to hold. `whole` (default): everything. `own`: what the controllers choose for this router: the router
-   * itself, the policies that select it, and the services and identities that those policies join.
-   */
-  readonly scope?: 'whole' | 'own';
-  /** Types of index that this router understands. Default: both. */
-  readonly indexTypes?: readonly IndexType[];
-  readonly log?: RouterLog;
-  readonly clock?: RouterClock;
-}
-
-/** Events for `on`. */
-export type RouterEvents = {
-  /** The model changed; `client.model` already shows the change. */
-  change: RouterChange;
-  /** A new list of controllers was accepted. */
-  endpoints: EndpointList;
-  /** A problem that an operator should know of; the controllers receive it too. */
-  alarm: RouterAlarm;
-  phase: RouterPhase;
-};
-
-export type RouterCounters = Readonly<Record<RouterCounter | 'handlerErrors', number>>;
-
-export interface RouterClient {
-  readonly id: string;
-  readonly model: ModelView;
-  /** The last good list of controllers; null before the first. */
-  readonly endpoints: EndpointList | null;
-  readonly phase: RouterPhase;
-  /** A copy of the counters, which begin when the client is made. */
-  readonly counters: RouterCounters;
-  /** Returns a function that removes the handler. An error thrown by a handler is logged and counted. */
-  on<Name extends keyof RouterEvents>(event: Name, handler: (value: RouterEvents[Name]) => void): () => void;
-  /**
-   * Every change from now on, each once and in order, for `for await`. The iteration ends when the client is closed, and throws
-   * `overloaded` when the loop falls more than 65,536 changes behind.
-   */
-  changes(): AsyncIterableIterator<RouterChange>;
-  /**
-   * Resolves when the router holds every change that it has heard of. @throws QuorateError `timeout`, or `stopping` once closed
-   */
-  whenLive(timeoutMs?: number): Promise<void>;
-  /** Tells the controllers that the router leaves, ends all iterations and closes the connection. May be called again. */
-  close(): Promise<void>;
-}
+export type { RouterClient, RouterOptions };
 
 /**
- * Connects a router to its controllers and keeps it connected. The promise resolves once the file with the last good list has
- * been read. It does not wait for a controller or NATS server, and their outages are not errors: see `phase` and `whenLive`. The
- * model is kept only in memory, so a restarted router fetches all of it.
+ * Connects a router to its controllers and keeps it connected. The promise resolves once the router has read its own
+ * files; `model` then shows the saved model, if there is one. It does not wait for a controller or NATS server, and their
+ * outages are not errors: see `phase`, `stale` and `whenLive`.
  * @throws QuorateError `invalid-config`
  */
 export function connectRouter(options: RouterOptions): Promise<RouterClient> {
@@ -119,9 +58,17 @@ export function connectRouter(options: RouterOptions): Promise<RouterClient> {
 export async function connectRouterWith(open: typeof openConnection, options: RouterOptions): Promise<RouterClient> {
   checkOptions(options);
   const path = join(options.dataDirectory, endpointFileName);
-  const client = new NatsRouterClient(options, path, open);
-  client.begin(await readEndpointFile(path, options.cluster));
+  const endpoints = await readEndpointFile(path, options.cluster);
+  const list = endpoints.found === 'list' ? endpoints.list : null;
+  const now = (options.clock ?? realClock).wallMs();
+  const saved = options.saveModel === false ? null : await readModelFile({ ...diskOptionsOf(options), list, now });
+  const client = new NatsRouterClient(options, path, open, saved);
+  client.begin(endpoints, saved);
   return client;
+}
+
+function diskOptionsOf({ cluster, id, scope = 'whole', dataDirectory, modelAgeMaxMs = Infinity }: RouterOptions) {
+  return { cluster, router: id, scope, directory: dataDirectory, ageMaxMs: modelAgeMaxMs };
 }
 
 function checkOptions(options: RouterOptions): void {
@@ -134,6 +81,8 @@ function checkOptions(options: RouterOptions): void {
     'the range of protocol versions',
   );
   if (options.servers.length === 0) throw new QuorateError('invalid-config', 'no NATS server is given');
+  if (options.modelAgeMaxMs !== undefined && !(options.modelAgeMaxMs > 0))
+    throw new QuorateError('invalid-config', 'modelAgeMaxMs must be a number above 0');
   if ((options.version ?? '').length > 64)
     throw new QuorateError('invalid-config', 'the version has more than 64 characters');
 }
@@ -155,10 +104,14 @@ class NatsRouterClient implements RouterClient {
   readonly #counters = emptyCounters();
   readonly #waitingForLive = new Set<(error: QuorateError) => void>();
   readonly #file: EndpointFileWriter;
+  readonly #saver: ModelSaver | null;
+  #reporter: Reporter | null = null;
+  /** Set while the model is the one from disk. */
+  #staleSince: number | null = null;
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
-  constructor(options: RouterOptions, path: string, open: typeof openConnection) {
+  constructor(options: RouterOptions, path: string, open: typeof openConnection, saved: ModelFinding | null) {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
     this.#log = options.log ?? (() => {});
@@ -181,7 +134,27 @@ class NatsRouterClient implements RouterClient {
       indexTypes: options.indexTypes ?? ['legacy', 'raft'],
       incarnation: this.#clock.wallMs(),
     });
-    this.#link = new RouterLink({
+    this.#link = this.#makeLink(options, open);
+    this.#saver =
+      saved &&
+      new ModelSaver({
+        ...diskOptionsOf(options),
+        model: this.#model,
+        clock: this.#clock,
+        finding: saved,
+        raise: (alarm) => {
+          if (this.#closing === null) this.#dispatch({ input: 'alarm', alarm });
+          else
+            this.#log(alarm.severity === 'info' ? 'info' : 'warn', alarm.message, {
+              code: alarm.code,
+              details: alarm.details,
+            });
+        },
+      });
+  }
+
+  #makeLink(options: RouterOptions, open: typeof openConnection): RouterLink {
+    return new RouterLink({
       cluster: options.cluster,
       router: options.id,
       open,
@@ -206,7 +179,10 @@ class NatsRouterClient implements RouterClient {
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName }),
         change: (change) => this.#dispatch({ input: 'change', change }),
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
-        direct: (direct) => this.#dispatch({ input: 'direct', direct }),
+        direct: (direct) => {
+          this.#dispatch({ input: 'direct', direct });
+          this.#reporter?.hurry();
+        },
         undecodable: () => this.#count('undecodable'),
         failed: (error) =>
           this.#log('error', 'a message could not be handled', {
@@ -221,6 +197,11 @@ class NatsRouterClient implements RouterClient {
     return this.#model;
   }
 
+  get stale(): StaleModel | null {
+    const liveAt = this.#staleSince;
+    return liveAt === null ? null : { liveAt, ageMs: Math.max(0, this.#clock.wallMs() - liveAt) };
+  }
+
   get endpoints(): EndpointList | null {
     return frozen(this.#state.endpoints);
   }
@@ -233,14 +214,38 @@ class NatsRouterClient implements RouterClient {
     return { ...this.#counters };
   }
 
-  begin(finding: Awaited<ReturnType<typeof readEndpointFile>>): void {
-    const effects = this.#reduce({ input: 'start', finding });
+  begin(finding: EndpointFinding, saved: ModelFinding | null): void {
+    const effects = [...this.#reduce({ input: 'start', finding })];
+    let created: readonly RouterChange[] = [];
+    if (saved?.found === 'model') {
+      const { entities, position, liveAt } = saved.copy;
+      const part = this.#state.settings.scope === 'own' ? partOf(this.id, entities) : null;
+      effects.push(...this.#reduce({ input: 'model-read', position, part }));
+      created = this.#model.replace(entities, position, part);
+      this.#staleSince = liveAt;
+      this.#log('info', 'started with the saved model', { entities: entities.length, ageMs: this.stale?.ageMs });
+    } else if (saved !== null && saved.found !== 'missing') {
+      const message = `the saved model is ignored: ${saved.sentence}`;
+      const alarm = { code: 'router.model.ignored', kind: '', severity: 'warning', message } as const;
+      effects.push(...this.#reduce({ input: 'alarm', alarm: { ...alarm, details: [saved.found] } }));
+    }
     // The application can add listeners only after it got the client, so nothing may be emitted before.
     setImmediate(() => {
       if (this.#closing !== null) return;
       for (const effect of effects) this.#perform(effect);
-      this.#link.start();
+      for (const change of created) this.#emit(change);
+      if (this.#closing === null) this.#link.start();
     });
+  }
+
+  onApply(handler: ApplyHandler): void {
+    if (this.#reporter !== null)
+      throw new QuorateError('invalid-config', 'the router has an apply handler already', {
+        remedy: 'Call onApply once, and apply all kinds of entities in that handler.',
+      });
+    if (this.#closing !== null) return;
+    const sendHeartbeat = (): void => this.#dispatch({ input: 'timer', timer: 'heartbeat' });
+    this.#reporter = new Reporter({ handler, model: this.#model, clock: this.#clock, log: this.#log, sendHeartbeat });
   }
 
   on<Name extends keyof RouterEvents>(event: Name, handler: (value: RouterEvents[Name]) => void): () => void {
@@ -294,6 +299,7 @@ class NatsRouterClient implements RouterClient {
         protocolVersion: session.protocolVersion,
         version: this.#state.settings.version,
         scope: this.#state.settings.scope,
+        applied: this.#reporter?.report(),
         leaving: true,
         counters: this.#counters,
       });
@@ -301,17 +307,33 @@ class NatsRouterClient implements RouterClient {
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     for (const reject of this.#waitingForLive) reject(closedError());
+    this.#reporter?.close();
+    // Begin with the disk, because closing a connection to a server that hangs takes long.
+    const saving = this.#saver?.close();
     await this.#link.close();
     for (const queue of [...this.#queues]) queue.end();
-    await this.#file.idle();
+    await Promise.all([this.#file.idle(), saving]);
   }
 
-  #dispatch(input: RouterInput): void {
+  #dispatch(input: RouterInput | DiskInput): void {
     if (this.#closing !== null) return;
-    for (const effect of this.#reduce(input)) this.#perform(effect);
+    const before = this.#model.position;
+    const effects = this.#reduce(input);
+    const { held } = this.#state.follow;
+    const isNewTimeline = held !== null && held.timeline.id !== before?.timeline.id;
+    if (isNewTimeline) this.#saver?.leavesTimeline();
+    for (const effect of effects) this.#perform(effect);
+    const { position } = this.#model;
+    if (position === null || position === before || this.#closing !== null) return;
+    this.#reporter?.reached(position);
+    if (isNewTimeline) this.#saveSoon();
   }
 
-  #reduce(input: RouterInput): readonly RouterEffect[] {
+  #saveSoon(): void {
+    if (this.#closing === null) this.#saver?.changed(this.#state.endpoints?.clusterId ?? null);
+  }
+
+  #reduce(input: RouterInput | DiskInput): readonly RouterEffect[] {
     const { state, effects } = reduce(this.#state, input, this.#clock.now());
     this.#state = state;
     return effects;
@@ -345,6 +367,7 @@ class NatsRouterClient implements RouterClient {
         this.#link.publish('heartbeat', {
           ...effect.heartbeat,
           entities: this.#model.size,
+          applied: this.#reporter?.reportInHeartbeat(),
           counters: this.#counters,
           report: effect.reports === 'sha256' ? this.#model.report() : undefined,
           sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
@@ -366,6 +389,11 @@ class NatsRouterClient implements RouterClient {
         this.#emitter.emit('alarm', effect.alarm);
         return;
       case 'phase':
+        this.#saver?.setLive(effect.phase === 'live');
+        if (effect.phase === 'live') {
+          this.#staleSince = null;
+          this.#reporter?.hurry();
+        }
         this.#log('info', effect.phase);
         this.#emitter.emit('phase', effect.phase);
         return;
@@ -376,7 +404,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
-    const body: HelloRequest = { ...hello, entities: this.#model.size };
+    const body: HelloRequest = { ...hello, entities: this.#model.size, applied: this.#reporter?.report() };
     const reply = await this.#link.request(
       'hello',
       body,
@@ -416,6 +444,12 @@ class NatsRouterClient implements RouterClient {
   }
 
   #tell(change: RouterChange): void {
+    this.#saveSoon();
+    this.#reporter?.push(change);
+    this.#emit(change);
+  }
+
+  #emit(change: RouterChange): void {
     this.#emitter.emit('change', change);
     for (const queue of this.#queues) queue.push(change);
   }

@@ -3,10 +3,10 @@
  * cannot be used counts as missing, whatever its contents, so it never harms the router.
  */
 import { createHash } from 'node:crypto';
-import { type FileHandle, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { EndpointList } from '../schemas/router.js';
+import { isNotFound, parseOrUndefined, replaceFile } from './atomic-file.js';
 import { decideEndpoints } from './endpoints.js';
 
 export const endpointFileName = 'endpoints.json';
@@ -30,7 +30,7 @@ export async function readEndpointFile(path: string, cluster: string): Promise<E
       : { found: 'unreadable', sentence: `the file ${path} cannot be read: ${reason}` };
   }
   if (text.trim() === '') return { found: 'empty', sentence: `the file ${path} is empty` };
-  const file = fileSchema.safeParse(parse(text));
+  const file = fileSchema.safeParse(parseOrUndefined(text));
   if (!file.success) return { found: 'damaged', sentence: `the file ${path} is not valid` };
   if (file.data.sha256 !== checksum(file.data.list))
     return { found: 'damaged', sentence: `the file ${path} has a wrong checksum` };
@@ -40,39 +40,8 @@ export async function readEndpointFile(path: string, cluster: string): Promise<E
   return { found: 'damaged', sentence: `the list in the file ${path} cannot be used: ${why}` };
 }
 
-/**
- * Writes a temporary file, syncs it, renames it over the old one and syncs the folder. In this order the list survives a loss of
- * power.
- */
-export async function writeEndpointFile(path: string, list: EndpointList): Promise<void> {
-  const folder = dirname(path);
-  // The name is fixed, so that repeated crashes leave only one temporary file. No other process writes to the router's directory.
-  const temporary = join(folder, `.${endpointFileName}.new`);
-  try {
-    const file = await openMade(temporary);
-    try {
-      await file.writeFile(`${JSON.stringify({ format: 1, sha256: checksum(list), list }, null, 2)}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, path);
-  } catch (error) {
-    await rm(temporary, { force: true });
-    throw error;
-  }
-  await syncFolder(folder);
-}
-
-/** Creates the folder if it is missing. */
-async function openMade(path: string): Promise<FileHandle> {
-  try {
-    return await open(path, 'w', 0o600);
-  } catch (error) {
-    if (!isNotFound(error)) throw error;
-    await mkdir(dirname(path), { recursive: true });
-    return await open(path, 'w', 0o600);
-  }
+export function writeEndpointFile(path: string, list: EndpointList): Promise<void> {
+  return replaceFile(path, [`${JSON.stringify({ format: 1, sha256: checksum(list), list }, null, 2)}\n`]);
 }
 
 /** Writes one list at a time. If several are waiting, only the newest is written. */
@@ -106,29 +75,8 @@ export class EndpointFileWriter {
   }
 }
 
-async function syncFolder(folder: string): Promise<void> {
-  const handle = await open(folder, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
 function checksum(list: unknown): string {
   return createHash('sha256')
     .update(JSON.stringify(list) ?? '')
     .digest('hex');
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-function isNotFound(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }

@@ -5,16 +5,19 @@
  */
 export { type RouterAgentConfig, runRouterAgent } from './agent.js';
 export type { RouterAlarm } from './alerts.js';
-export {
-  connectRouter,
-  type RouterClient,
-  type RouterCounters,
-  type RouterEvents,
-  type RouterLog,
-  type RouterOptions,
-} from './client.js';
+export type { ApplyHandler } from './applier.js';
+export { connectRouter } from './client.js';
+export type {
+  RouterClient,
+  RouterCounters,
+  RouterEvents,
+  RouterLog,
+  RouterOptions,
+  StaleModel,
+} from './client-api.js';
 export { type RouterClock, realClock } from './clock.js';
 export { endpointFileName } from './endpoint-file.js';
 export { decideEndpoints, type EndpointDecision, type EndpointRule } from './endpoints.js';
+export { modelFileName } from './model-file.js';
 export type { ModelView, RouterChange } from './model-view.js';
 export type { RouterPhase } from './router-state.js';

@@ -58,6 +58,25 @@ export const routerLimits = {
   provenEveryMs: 5_000,
   /** If no NATS server answers for this long and the router has learned other addresses, it makes a new connection with those. */
   reconnectPatienceMs: 1_000,
+  /** Routers spread the heartbeats that report an applied change over this time. */
+  appliedSpreadMs: 50,
+  /** Longest pause between such heartbeats while changes keep coming. */
+  appliedPauseMaxMs: 5_000,
+  /** After this time without a change, the next one is reported without a pause. */
+  appliedQuietMs: 1_000,
+  /** A rejected change is offered again after a wait that doubles from the minimum to the maximum. */
+  applyRetryMinMs: 1_000,
+  applyRetryMaxMs: 30_000,
+  /** Entities that are applied or saved before other work gets its turn. */
+  sliceEntities: 500,
+  /** The model is saved this long after a change, together with all changes made meanwhile. */
+  saveDelayMs: 2_000,
+  /** A model that takes long to save waits this many times as long, up to `saveConfirmMs`. */
+  saveDelayFactor: 20,
+  /** Interval at which a live router records on disk that its saved model is still current. */
+  saveConfirmMs: 60_000,
+  /** Copies of earlier timelines that are kept beside the saved model. */
+  earlierCopiesMax: 5,
   heartbeatMinMs: 50,
   heartbeatMaxMs: 60_000,
 } as const;

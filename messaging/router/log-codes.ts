@@ -20,6 +20,23 @@ export const routerLogCodes = {
     meaning: 'A change handler of the program that uses the client threw an error.',
     remedy: 'Fix the program. The client continues, and does not report the change again.',
   },
+  'router.change.rejected': {
+    meaning: 'The apply handler of the program rejected a change. The controllers are told, and it is offered again.',
+    remedy: 'Remove the cause that the line names, or take the change back with `quorate model undo`.',
+  },
+  'router.model.ignored': {
+    meaning:
+      'The saved model is damaged, too old, or belongs to another cluster, router or scope. The router starts without a model.',
+    remedy: 'Check the disk and the data directory of the router. The file is kept as `model.ignored.json`.',
+  },
+  'router.model.unsaved': {
+    meaning: 'The model could not be written to disk; after a restart the router begins with an older one, or none.',
+    remedy: 'Check that its data directory is writable and has free space.',
+  },
+  'router.model.kept': {
+    meaning: 'A new timeline took entities or versions away, so the router kept its previous model in a file.',
+    remedy: 'Do nothing after an intended restore. To get the entities back, give that file to `quorate import`.',
+  },
   'router.hello.refused': {
     meaning:
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',

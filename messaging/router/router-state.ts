@@ -4,14 +4,15 @@
  * what both need. There is no clock, randomness or I/O: a wait is an effect with a minimum and a maximum, and the shell draws a
  * time between them.
  */
-import type { Timeline } from '../position.js';
+import type { Position, Timeline } from '../position.js';
 import { protocolVersion } from '../protocol.js';
 import type { Heartbeat } from '../schemas/router.js';
-import { answered, noAlerts } from './alerts.js';
+import { answered, type NewAlarm, noAlerts } from './alerts.js';
 import type { EndpointFinding } from './endpoint-file.js';
 import * as following from './follow.js';
 import { helloSoon, onHelloAnswered, sayHello, takeEndpoints } from './greeting.js';
 import { routerLimits as limits } from './limits.js';
+import type { Part } from './part.js';
 import {
   follow,
   type ReportKind,
@@ -28,6 +29,12 @@ import {
 } from './turn.js';
 
 export type * from './turn.js';
+
+/** Inputs that concern the router's own disk. */
+export type DiskInput =
+  /** After `start`: the router begins with the model that it had saved. */
+  | { readonly input: 'model-read'; readonly position: Position; readonly part: Part | null }
+  | { readonly input: 'alarm'; readonly alarm: NewAlarm };
 
 export function initialState(settings: RouterSettings): RouterState {
   return {
@@ -60,7 +67,7 @@ export function phaseOf(state: RouterState): RouterPhase {
 /** @param nowMs monotonic time, for the time windows of alerts */
 export function reduce(
   before: RouterState,
-  input: RouterInput,
+  input: RouterInput | DiskInput,
   nowMs: number,
 ): { readonly state: RouterState; readonly effects: readonly RouterEffect[] } {
   const turn: Turn = { state: before, nowMs, out: [] };
@@ -74,8 +81,14 @@ export function reduce(
   return { state: turn.state, effects: turn.out };
 }
 
-function step(turn: Turn, input: RouterInput): void {
+function step(turn: Turn, input: RouterInput | DiskInput): void {
   switch (input.input) {
+    case 'model-read':
+      turn.state = { ...turn.state, follow: { ...turn.state.follow, held: input.position, part: input.part } };
+      return;
+    case 'alarm':
+      raise(turn, input.alarm);
+      return;
     case 'start':
       onStart(turn, input.finding);
       return;

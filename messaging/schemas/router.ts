@@ -5,6 +5,7 @@ import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { entitySchema, modelChangeSchema } from './model.js';
+import { appliedSchema } from './rollout.js';
 
 export const controllersMax = 128;
 export const addressesMax = 16;
@@ -44,6 +45,8 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
 const followedCluster = { clusterId: z.string().max(64).optional() };
 /** Number of entities that the router holds. Absent from older routers. */
 const heldEntities = { entities: z.int().min(0).optional() };
+/** Absent if the router's program does not report. */
+const appliedByProgram = { applied: appliedSchema.optional() };
 
 export const helloRequestSchema = z.object({
   router: identifierSchema,
@@ -57,6 +60,7 @@ export const helloRequestSchema = z.object({
   endpoints: positionSchema.nullable().optional(),
   ...followedCluster,
   ...heldEntities,
+  ...appliedByProgram,
   /** Increases at each start of the router. */
   incarnation: z.int(),
 });
@@ -111,6 +115,7 @@ export const heartbeatSchema = z.object({
   endpoints: positionSchema.nullable(),
   ...followedCluster,
   ...heldEntities,
+  ...appliedByProgram,
   /** The controller that answered the router's hello. */
   controller: z.string(),
   protocolVersion: z.int(),
@@ -254,6 +259,7 @@ export const routerViewSchema = z.object({
   inSync: z.boolean(),
   /** Why the position does not count: the hash of the router's model is not compared yet, or differs from the cluster's. */
   contents: z.enum(['checking', 'differs']).optional(),
+  ...appliedByProgram,
   lastContactMs: z.number(),
   connectedTo: z.string().nullable(),
   /** Scope of the model that the router holds: the whole, or its own part. */

@@ -73,6 +73,8 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
         dataDirectory: join(settings.directory, id),
         scope: settings.scope,
         version: 'simulated',
+        // Real routers each have their own processor and disk for this.
+        saveModel: false,
       }),
     ),
   );
@@ -80,6 +82,7 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     const watched: Watched = { client, counted: { count: 0, sum: 0, after: 0 }, last: null };
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
+    if (settings.reports) client.onApply(() => {});
   }
 }
 

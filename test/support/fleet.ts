@@ -10,6 +10,7 @@ export interface FleetSettings {
   readonly servers: readonly string[];
   readonly scope: 'whole' | 'own';
   readonly directory: string;
+  readonly reports: boolean;
 }
 
 export type FleetOrder =
@@ -61,6 +62,8 @@ export interface FleetOptions {
   readonly processes?: number;
   /** Default `whole`. */
   readonly scope?: 'whole' | 'own';
+  /** Whether the routers apply each change at once, and report that. Default: they do not report. */
+  readonly reports?: boolean;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
   readonly prefix?: string;
   /** Arguments for Node in the routers' processes. */
@@ -111,11 +114,11 @@ class ForkedFleet implements Fleet {
     this.routers = options.routers;
     this.#prefix = options.prefix;
     this.#onProgress = options.onProgress;
-    const { cluster, servers, scope = 'whole' } = options;
+    const { cluster, servers, scope = 'whole', reports = false } = options;
     this.scope = scope;
     // Keep the routers' files in memory: real routers have their own disks, but here thousands would slow down the controllers'
     // disk.
-    this.#settings = { cluster, servers, scope, directory: memoryDirectory('fleet') };
+    this.#settings = { cluster, servers, scope, reports, directory: memoryDirectory('fleet') };
     this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options.execArgv ?? []));
   }
 

@@ -14,7 +14,7 @@ import {
   routerDirectorySetting,
   setting,
 } from '../../config/common.js';
-import { choice, text } from '../../config/setting.js';
+import { choice, durationMs, text } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 import { type Daemon, runDaemon } from '../signals.js';
@@ -23,7 +23,7 @@ export const routerCommand = defineCommand({
   path: ['router'],
   summary: 'Run the reference router: it follows the model and reports what it holds',
   description:
-    'Runs until SIGTERM or Ctrl-C. It keeps the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.',
+    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -45,6 +45,16 @@ export const routerCommand = defineCommand({
       group: 'Options',
       describe: 'What to hold: the whole model, or only what concerns this router',
       schema: choice(['whole', 'own']).default('whole'),
+    }),
+    modelAgeMaxMs: setting({
+      flag: 'max-model-age',
+      env: 'QUORATE_ROUTER_MAX_MODEL_AGE',
+      key: 'router.maxModelAge',
+      placeholder: 'TIME',
+      group: 'Options',
+      describe: 'Start without a model if the saved one is older than this, such as 12h or 7d',
+      defaultText: 'no limit',
+      schema: durationMs(1, 3_650 * 86_400_000).optional(),
     }),
     logFormat: logFormatSetting('router.logFormat'),
     exitWithParent: parentSetting,
@@ -85,6 +95,7 @@ export const routerCommand = defineCommand({
         version: softwareVersion,
         protocol: spokenVersions(context.env),
         scope: given.scope,
+        modelAgeMaxMs: given.modelAgeMaxMs,
         signal: daemon.stop,
         log,
       });

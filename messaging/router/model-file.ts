@@ -1,0 +1,157 @@
+/**
+ * The file in which a router keeps its model. It is an export in JSON, with the router's id and scope added to the header, so
+ * `quorate import` reads it. A file that cannot be used is a finding, never an error.
+ */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { byKindAndId, EntityHash, entitiesSha256 } from '../entity-hash.js';
+import { type Position, positionSchema, relateTimelines } from '../position.js';
+import { type Entity, entitySchema } from '../schemas/model.js';
+import type { EndpointList } from '../schemas/router.js';
+import { formatDuration } from '../text/words.js';
+import { softwareVersion } from '../version.js';
+import { isNotFound, parseOrUndefined, replaceFile } from './atomic-file.js';
+import { routerLimits as limits } from './limits.js';
+
+export const modelFileName = 'model.json';
+/** Says until when the saved model was current, so that a model which does not change need not be written again. */
+const confirmationFileName = 'model-confirmed.json';
+
+export interface Owner {
+  readonly cluster: string;
+  readonly router: string;
+  readonly scope: 'whole' | 'own';
+}
+
+export interface ModelCopy {
+  readonly clusterId: string | null;
+  readonly position: Position;
+  readonly entities: readonly Entity[];
+  /** When the router was last live with this model, in milliseconds since 1970. */
+  readonly liveAt: number;
+}
+
+export type ModelFinding =
+  | { readonly found: 'model'; readonly copy: ModelCopy }
+  | { readonly found: 'missing' }
+  | { readonly found: 'damaged' | 'unreadable' | 'foreign' | 'too-old'; readonly sentence: string };
+
+const fileSchema = z.object({
+  format: z.literal('quorate-export'),
+  formatVersion: z.literal(1),
+  cluster: z.string(),
+  clusterId: z.string().nullable(),
+  router: z.string().optional(),
+  scope: z.string().optional(),
+  position: positionSchema,
+  exportedAt: z.iso.datetime(),
+  entities: z.array(entitySchema),
+  entitiesSha256: z.string(),
+  /** The hash of an export covers only its entities, but a wrong position would make the router skip changes. */
+  positionSha256: z.string().optional(),
+});
+type SavedFile = z.infer<typeof fileSchema>;
+
+const confirmationSchema = z.object({ position: positionSchema, liveAt: z.number() });
+
+export interface ReadOptions extends Owner {
+  readonly directory: string;
+  /** The list of controllers on disk, which says which cluster the router belongs to. */
+  readonly list: EndpointList | null;
+  readonly ageMaxMs: number;
+  readonly now: number;
+}
+
+export async function readModelFile(options: ReadOptions): Promise<ModelFinding> {
+  const path = join(options.directory, modelFileName);
+  const unusable = (found: 'damaged' | 'unreadable' | 'foreign' | 'too-old', why: string): ModelFinding => ({
+    found,
+    sentence: `the file ${path} ${why}`,
+  });
+  let text: string;
+  try {
+    text = await readFile(path, 'utf8');
+  } catch (error) {
+    if (isNotFound(error)) return { found: 'missing' };
+    return unusable('unreadable', `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+  }
+  const { data: file } = fileSchema.safeParse(parseOrUndefined(text));
+  if (file === undefined) return unusable('damaged', 'is not valid');
+  const stranger = strangerIn(file, options);
+  if (stranger !== null) return unusable('foreign', `belongs to ${stranger}`);
+  const { clusterId, position, entities } = file;
+  const hash = entitiesSha256(entities);
+  if (hash !== file.entitiesSha256 || positionSha256(position, hash) !== file.positionSha256)
+    return unusable('damaged', 'has a wrong checksum');
+  const liveAt = Math.max(Date.parse(file.exportedAt), await confirmedAt(options.directory, position));
+  const ageMs = options.now - liveAt;
+  if (ageMs > options.ageMaxMs)
+    return unusable('too-old', `is ${formatDuration(ageMs)} old; the limit is ${formatDuration(options.ageMaxMs)}`);
+  return { found: 'model', copy: { clusterId, position, entities, liveAt } };
+}
+
+function strangerIn(file: SavedFile, { cluster, router, scope, list }: ReadOptions): string | null {
+  if (file.cluster !== cluster) return `the cluster ${file.cluster}`;
+  if (file.router !== router) return file.router === undefined ? 'no router' : `the router ${file.router}`;
+  if (file.scope !== scope) return `the scope ${file.scope}`;
+  if (list === null) return null;
+  // After an adoption, the list is saved before the model.
+  const isOfCluster = [list.clusterId, ...(list.succeeds ?? [])].includes(file.clusterId ?? list.clusterId);
+  if (!isOfCluster) return `another cluster of this name (cluster id ${file.clusterId})`;
+  const isRival = relateTimelines(list.position.timeline, file.position.timeline) === 'conflict';
+  return isRival ? `the timeline ${file.position.timeline.id}, which this cluster does not have` : null;
+}
+
+/** 0 if there is no confirmation for this position. */
+async function confirmedAt(directory: string, position: Position): Promise<number> {
+  const text = await readFile(join(directory, confirmationFileName), 'utf8').catch(() => '');
+  const { data } = confirmationSchema.safeParse(parseOrUndefined(text));
+  return data !== undefined && positionText(data.position) === positionText(position) ? data.liveAt : 0;
+}
+
+export function writeConfirmation(directory: string, position: Position, liveAt: number): Promise<void> {
+  return replaceFile(join(directory, confirmationFileName), [`${JSON.stringify({ position, liveAt })}\n`]);
+}
+
+export function writeModelFile(path: string, owner: Owner, copy: ModelCopy): Promise<void> {
+  return replaceFile(path, piecesOf(owner, copy));
+}
+
+/** Each piece is made when the one before it is written, so a large model does not block the router. */
+function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generator<string> {
+  const { clusterId, position } = copy;
+  const entities = copy.entities.toSorted(byKindAndId);
+  const counts = [...Map.groupBy(entities, ({ kind }) => kind)].map(([kind, ofKind]) => [kind, ofKind.length]);
+  const head = {
+    format: 'quorate-export',
+    formatVersion: 1,
+    cluster,
+    clusterId,
+    router,
+    scope,
+    position,
+    exportedAt: new Date(copy.liveAt).toISOString(),
+    softwareVersion,
+    counts: Object.fromEntries(counts),
+  };
+  yield `${JSON.stringify(head, null, 2).slice(0, -2)},\n  "entities": [`;
+  const hash = new EntityHash();
+  for (let from = 0; from < entities.length; from += limits.sliceEntities) {
+    const slice = entities.slice(from, from + limits.sliceEntities);
+    for (const entity of slice) hash.add(entity);
+    yield `${from === 0 ? '' : ','}\n    ${slice.map((entity) => JSON.stringify(entity)).join(',\n    ')}`;
+  }
+  const digest = hash.digest();
+  yield `\n  ],\n  "entitiesSha256": "${digest}",\n  "positionSha256": "${positionSha256(position, digest)}"\n}\n`;
+}
+
+function positionText({ timeline, indexType, index }: Position): string {
+  return `${timeline.id}/${timeline.epoch}/${indexType}/${index}`;
+}
+
+function positionSha256(position: Position, ofEntities: string): string {
+  const hash = new EntityHash();
+  hash.addText(`${positionText(position)}\n${ofEntities}`);
+  return hash.digest();
+}

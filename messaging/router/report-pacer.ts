@@ -1,0 +1,53 @@
+/**
+ * Decides when a router sends an extra heartbeat to report progress. After a quiet time it does so at once. While changes keep
+ * coming the pauses double, so that a fleet under constant writes sends hardly more than its regular heartbeats.
+ */
+import type { RouterClock } from './clock.js';
+import { routerLimits as limits } from './limits.js';
+
+export class ReportPacer {
+  readonly #clock: Pick<RouterClock, 'now' | 'random' | 'after'>;
+  readonly #send: () => void;
+  #hasNews = false;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  #pauseMs = 0;
+  #cancel: (() => void) | null = null;
+
+  constructor(clock: Pick<RouterClock, 'now' | 'random' | 'after'>, send: () => void) {
+    this.#clock = clock;
+    this.#send = send;
+  }
+
+  /** The report differs from the last one that was sent. */
+  changed(): void {
+    this.#hasNews = true;
+    if (this.#cancel !== null) return;
+    const quietMs = this.#clock.now() - this.#sentAtMs;
+    if (quietMs >= Math.max(this.#pauseMs, limits.appliedQuietMs)) this.#pauseMs = 0;
+    this.#sendAfter(Math.max(0, this.#pauseMs - quietMs));
+  }
+
+  /** Ends the pause, because somebody waits for the report. */
+  hurry(): void {
+    if (this.#hasNews) this.#sendAfter(0);
+  }
+
+  /** A heartbeat has carried the present report. */
+  sent(): void {
+    this.#hasNews = false;
+  }
+
+  close(): void {
+    this.#cancel?.();
+  }
+
+  #sendAfter(waitMs: number): void {
+    this.#cancel?.();
+    this.#cancel = this.#clock.after(waitMs + limits.appliedSpreadMs * this.#clock.random(), () => {
+      this.#cancel = null;
+      this.#sentAtMs = this.#clock.now();
+      this.#pauseMs = Math.min(limits.appliedPauseMaxMs, Math.max(limits.appliedSpreadMs, 2 * this.#pauseMs));
+      if (this.#hasNews) this.#send();
+    });
+  }
+}

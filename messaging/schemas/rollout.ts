@@ -1,0 +1,91 @@
+/** What routers report about applying changes, and what the leader makes of those reports. */
+import * as z from 'zod';
+import { positionSchema } from '../position.js';
+import { entityIdSchema, entityKindSchema } from './model.js';
+
+/** Longest list of rejections in one report. */
+export const rejectionsReportedMax = 16;
+export const reasonCharactersMax = 256;
+/** Longest list of routers or entities in an answer; the counts are complete. */
+export const rolloutListedMax = 20;
+
+export const rejectionSchema = z.object({
+  kind: entityKindSchema,
+  id: entityIdSchema,
+  /** Version of the entity that was rejected. */
+  version: z.int().min(1),
+  /** Position at which the entity reached the router. Absent if it was part of the model with which the router started. */
+  position: positionSchema.optional(),
+  /** For operators. Longer texts are cut to 256 characters. */
+  reason: z.string(),
+});
+export type Rejection = z.infer<typeof rejectionSchema>;
+
+/** What a router's program has done with the changes that it received. */
+export const appliedSchema = z.object({
+  /** Every change up to this position is applied or rejected; null: the program has not finished its first model yet. */
+  position: positionSchema.nullable(),
+  /** Entities whose newest change the program has rejected, newest first. */
+  rejected: z.array(rejectionSchema).max(rejectionsReportedMax),
+  /** Number of rejected entities, including those that the list has no room for. */
+  rejectedCount: z.int().min(0),
+});
+export type Applied = z.infer<typeof appliedSchema>;
+
+const rejectedEntity = {
+  kind: entityKindSchema,
+  id: entityIdSchema,
+  /** The id, if the entity no longer exists. */
+  name: z.string(),
+};
+
+/** The progress of one change through the fleet. */
+export const rolloutSchema = z.object({
+  position: positionSchema,
+  /** Each router is counted once. */
+  counts: z.object({
+    applied: z.int(),
+    /** Routers that hold the change, and whose program does not report. */
+    received: z.int(),
+    rejected: z.int(),
+    /** Online routers that have not reached the position yet. */
+    pending: z.int(),
+    /** Includes refused routers, and routers of the model that have never connected. */
+    offline: z.int(),
+  }),
+  /** One rejection for each of the first 20 routers that rejected the change. */
+  rejections: z.array(z.object({ router: z.string(), ...rejectedEntity, reason: z.string() })),
+  /** Ids of the first 20 pending routers. */
+  pending: z.array(z.string()),
+  /** Ids of the first 20 offline routers. */
+  offline: z.array(z.string()),
+});
+export type Rollout = z.infer<typeof rolloutSchema>;
+
+export const rolloutParamsSchema = z.object({
+  /** Position of a change; the other changes of the same command count too. Default: the newest change. */
+  position: positionSchema.optional(),
+  /** Counts every rejection, also those of other changes. */
+  allRejections: z.boolean().default(false),
+  /** Asks pending routers to report now, instead of with their next heartbeat. */
+  prompt: z.boolean().default(false),
+});
+
+export const rejectionsSchema = z.object({
+  /** Number of online routers that reject at least one entity. */
+  routers: z.int(),
+  /** The 20 entities that most routers reject. */
+  entities: z.array(
+    z.object({
+      ...rejectedEntity,
+      /** Number of routers that reject the entity. */
+      routers: z.int(),
+      /** One of those routers, and its reason. */
+      router: z.string(),
+      reason: z.string(),
+      /** The entity's last change, for `model.undo`; null if the journal no longer holds it. */
+      change: positionSchema.nullable(),
+    }),
+  ),
+});
+export type Rejections = z.infer<typeof rejectionsSchema>;
