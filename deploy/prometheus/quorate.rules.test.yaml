@@ -429,6 +429,10 @@ tests:
         values: 70x300
       - series: quorate_raft_is_leader{cluster="c", node="n1"}
         values: 1x300
+      - series: quorate_router_reports{cluster="c", node="n1", state="rejected"}
+        values: 0x4 2x4 0x290
+      - series: quorate_router_reports{cluster="c", node="n1", state="applied"}
+        values: 68x300
       - series: quorate_routers{cluster="c", node="n2", state="away"}
         values: 100x300
       - series: quorate_raft_is_leader{cluster="c", node="n2"}
@@ -461,3 +465,17 @@ tests:
               summary: 30% of the routers of cluster c are away
               description: More than a fifth of the routers that the leader knows is silent.
               remedy: "`quorate routers` names them with when they were heard last; check their NATS servers and leaf nodes."
+      - eval_time: 4m
+        alertname: QuorateRoutersRejectChange
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: QuorateRoutersRejectChange
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: "Routers of cluster c that reject a change: 2"
+              description: Their programs could not apply an entity, so they do not run as the model says.
+              remedy: "`quorate routers --offline` names them with the reason. Remove the cause, or take the change back with `quorate model undo`."
+      - eval_time: 11m
+        alertname: QuorateRoutersRejectChange
+        exp_alerts: []

@@ -230,6 +230,16 @@ groups:
           description: More than a fifth of the routers that the leader knows is silent.
           remedy: "`quorate routers` names them with when they were heard last; check their NATS servers and leaf nodes."
 
+      - alert: QuorateRoutersRejectChange
+        expr: max by (cluster) (quorate_router_reports{state="rejected"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Routers of cluster {{ $labels.cluster }} that reject a change: {{ $value }}"
+          description: Their programs could not apply an entity, so they do not run as the model says.
+          remedy: "`quorate routers --offline` names them with the reason. Remove the cause, or take the change back with `quorate model undo`."
+
       - alert: QuorateVersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (quorate_info)) > 1
         for: 2h

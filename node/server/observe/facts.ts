@@ -1,5 +1,6 @@
 /** Facts about a controller at the moment of a scrape or probe. Metrics and health are made from them alone. */
 import type { Health } from '../../../messaging/health/judge.js';
+import type { ApplyState } from '../../../messaging/rollout.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Histogram } from '../../member/histogram.js';
 import type { ReplicaQueues } from '../../member/replica.js';
@@ -39,6 +40,9 @@ export interface ControllerFacts {
         readonly counters: RouterServiceCounters;
         readonly states: RouterStates;
         readonly syncs: Queue;
+        /** Leader only. */
+        readonly reports?: Readonly<Record<ApplyState, number>>;
+        readonly rejections?: number;
       }
     | undefined;
   /**

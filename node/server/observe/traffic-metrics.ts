@@ -141,6 +141,21 @@ export const routerMetrics: readonly Metric[] = [
     read: of(({ routers }) => (routers === undefined ? null : byLabel('state', { ...routers.states }))),
   },
   {
+    name: 'quorate_router_reports',
+    type: 'gauge',
+    group: 'Routers and events',
+    labels: ['state'],
+    help: 'Leader only: online routers by what their program reports: applied, pending, rejected, received (no reports)',
+    read: of(({ routers }) => (routers?.reports === undefined ? null : byLabel('state', routers.reports))),
+  },
+  {
+    name: 'quorate_router_rejections_total',
+    type: 'counter',
+    group: 'Routers and events',
+    help: 'Reports of new rejections that this controller received as leader',
+    read: of(({ routers }) => routers?.rejections ?? null),
+  },
+  {
     name: 'quorate_router_hellos_total',
     type: 'counter',
     group: 'Routers and events',

@@ -9,6 +9,8 @@
  */
 import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
+import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
+import { type Applied, reasonCharactersMax } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouter } from './known.js';
@@ -68,6 +70,8 @@ interface Seen {
   indexTypes: readonly IndexType[] | null;
   /** The router's last report of its contents. */
   report: ContentsReport | null;
+  /** Absent if the router's program does not report. */
+  applied?: Applied;
   /** The previous process of a router that was online when another said hello under its id, and how often it was heard since. */
   before: { readonly incarnation: number; heard: number } | null;
   /** The later of two processes with this id; it is refused while the first is online. */
@@ -104,6 +108,12 @@ export interface Claim {
   readonly position: Position;
   /** The router was on this timeline before this controller first heard it, so it may hold changes that the cluster lost. */
   readonly isInherited: boolean;
+}
+
+/** How far one router has come with the changes. */
+export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
+  /** `unheard`: known from before this controller started, and its first heartbeat is not due yet. */
+  readonly presence: 'online' | 'offline' | 'unheard';
 }
 
 /** A router that has not taken the new history after this many heartbeats is told again. */
@@ -159,6 +169,7 @@ export class Presence {
       clusterId: hello.clusterId ?? null,
       entities: hello.entities ?? null,
       indexTypes: hello.indexTypes,
+      applied: withShortReasons(hello.applied),
       refused,
       left: false,
       told: refused === null ? { model, atMs: nowMs } : null,
@@ -228,6 +239,7 @@ export class Presence {
       counters: heartbeat.counters,
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
       report: heartbeat.sum ?? heartbeat.report ?? seen.report,
+      applied: withShortReasons(heartbeat.applied),
       expected: standing,
       follows:
         (!seen.isOverdue && keptUp(heartbeat.position, expected.model, standing.model)) ||
@@ -297,6 +309,40 @@ export class Presence {
     return this.#routers.get(router)?.report ?? null;
   }
 
+  /** The report of an online router's program. */
+  appliedOf(router: string): Applied | undefined {
+    const seen = this.#routers.get(router);
+    return seen?.online === true ? seen.applied : undefined;
+  }
+
+  /** Number of online routers that reject an entity. */
+  get rejecting(): number {
+    let count = 0;
+    for (const { online, applied } of this.#routers.values()) if (online && applied?.rejectedCount) count += 1;
+    return count;
+  }
+
+  /** All known routers, by id. A router whose contents differ from the model has reached none of its positions. */
+  *progress({ contentsOf }: Standing): Generator<Progress> {
+    const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
+    for (const seen of this.#sortedIds().flatMap((id) => this.#routers.get(id) ?? [])) {
+      const { id, position, applied } = seen;
+      const claim = claimOf(seen);
+      const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
+      yield { id, presence, applied, position: claim !== null && contentsOf?.(claim) === 'differs' ? null : position };
+    }
+  }
+
+  /** Number of online routers in each state of applying the model. */
+  applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
+    const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
+    for (const seen of this.#routers.values()) {
+      const { online, applied, position } = seen;
+      if (online) states[applyStateOf({ applied, position, inSync: syncOf(seen, standing).inSync })] += 1;
+    }
+    return states;
+  }
+
   /** Whether the router's last message was a goodbye. */
   hasLeft(router: string): boolean {
     return this.#routers.get(router)?.left ?? false;
@@ -351,6 +397,7 @@ export class Presence {
         position: seen.position,
         endpointsIndex: seen.endpoints?.index ?? 0,
         ...syncOf(seen, standing),
+        applied: seen.applied,
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         connectedTo: seen.controller,
         scope: seen.scope,
@@ -435,6 +482,12 @@ export class Presence {
 }
 
 const twinSentence = 'another process is connected under the same id';
+
+function withShortReasons(applied: Applied | undefined): Applied | undefined {
+  if (applied === undefined || applied.rejected.length === 0) return applied;
+  const rejected = applied.rejected.map((each) => ({ ...each, reason: each.reason.slice(0, reasonCharactersMax) }));
+  return { position: applied.position, rejected, rejectedCount: Math.max(applied.rejectedCount, rejected.length) };
+}
 
 function claimOf({ id, online, position, first }: Seen): Claim | null {
   if (!online || position === null) return null;

@@ -1,0 +1,36 @@
+/** The progress of `--wait` on stderr. A terminal gets one updated line, other outputs an occasional new line. */
+import { rolloutText } from '../../../../messaging/rollout.js';
+import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import { clean, cut } from '../../../presentation/text.js';
+import type { Output } from '../../output/output.js';
+
+const elsewhereEveryMs = 5_000;
+
+export class RolloutLine {
+  readonly #out: Output;
+  #printedAtMs = performance.now();
+  #isDrawn = false;
+
+  constructor(out: Output) {
+    this.#out = out;
+  }
+
+  show(rollout: Rollout): void {
+    const { json, quiet, io } = this.#out;
+    if (json || quiet) return;
+    const text = `  Waiting for routers: ${clean(rolloutText(rollout))}`;
+    if (io.stderr.isTTY === true) {
+      // A line that wraps could not be overwritten.
+      io.stderr.write(`\r${cut(text, (io.stderr.columns ?? 80) - 1)}\u001b[K`);
+      this.#isDrawn = true;
+    } else if (performance.now() - this.#printedAtMs >= elsewhereEveryMs) {
+      this.#printedAtMs = performance.now();
+      io.stderr.write(`${text}\n`);
+    }
+  }
+
+  end(): void {
+    if (this.#isDrawn) this.#out.io.stderr.write('\r\u001b[K');
+    this.#isDrawn = false;
+  }
+}

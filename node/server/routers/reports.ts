@@ -1,0 +1,98 @@
+/** The leader's use of the reports in heartbeats: events about rejections, and prompting routers whose report is awaited. */
+import type { ApplyState } from '../../../messaging/rollout.js';
+import type { RouterEvent } from '../../../messaging/schemas/events.js';
+import type { Rejection } from '../../../messaging/schemas/rollout.js';
+import { formatCount } from '../../../messaging/text/words.js';
+import { serviceLimits as limits } from './limits.js';
+import type { RouterModelReader } from './model-reader.js';
+import { keyOf } from './part-index.js';
+import type { Presence, Progress, Standing } from './presence.js';
+
+export interface RouterReportsOptions {
+  readonly presence: Presence;
+  readonly standing: () => Standing;
+  readonly model: Pick<RouterModelReader, 'entity'>;
+  readonly publishEvent: (
+    event: Pick<RouterEvent, 'namespace' | 'event_type' | 'router_id' | 'router_online' | 'message'>,
+  ) => void;
+  /** Tells a router to say hello again. Routers of all versions then name their position. */
+  readonly nudge: (router: string, reason: string) => void;
+  readonly now: () => number;
+}
+
+/** A router is prompted at most once in this time, however many clients wait. */
+const promptEveryMs = 1_000;
+/** Routers prompted for one request; the next request continues with the others. */
+const promptsAtOnceMax = 1_000;
+
+export class RouterReports {
+  readonly #options: RouterReportsOptions;
+  /** The published rejections of each router that has any. A new leader publishes standing rejections again. */
+  readonly #published = new Map<string, readonly Rejection[]>();
+  readonly #promptedAtMs = new Map<string, number>();
+  #rejections = 0;
+
+  constructor(options: RouterReportsOptions) {
+    this.#options = options;
+  }
+
+  /** Number of events about new rejections that this controller has published. */
+  get rejections(): number {
+    return this.#rejections;
+  }
+
+  progress(): Iterable<Progress> {
+    return this.#options.presence.progress(this.#options.standing());
+  }
+
+  states(): Readonly<Record<ApplyState, number>> {
+    return this.#options.presence.applyStates(this.#options.standing());
+  }
+
+  prompt(routers: readonly string[]): void {
+    const nowMs = this.#options.now();
+    for (const [router, atMs] of this.#promptedAtMs)
+      if (nowMs - atMs >= promptEveryMs) this.#promptedAtMs.delete(router);
+    for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
+      this.#promptedAtMs.set(router, nowMs);
+      this.#options.nudge(router, 'an operator waits for its report');
+    }
+  }
+
+  /** As leader, after a heartbeat of the router. */
+  heard(router: string): void {
+    const applied = this.#options.presence.appliedOf(router);
+    // A program that is still applying its first model has not said yet whether earlier rejections stand.
+    if (applied === undefined || applied.position === null) return;
+    const before = this.#published.get(router);
+    if (applied.rejected.length === 0) {
+      if (before === undefined) return;
+      this.#published.delete(router);
+      return this.#publish(router, 'router-rejection-cleared', `router ${router} no longer rejects anything`);
+    }
+    if (before === undefined && this.#published.size >= limits.routersMax) this.#published.clear();
+    this.#published.set(router, applied.rejected);
+    const known = new Set(before?.map(versionKeyOf));
+    const [first, ...others] = applied.rejected.filter((each) => !known.has(versionKeyOf(each)));
+    if (first === undefined) return;
+    const name = this.#options.model.entity(first.kind, first.id)?.name ?? first.id;
+    const more = others.length === 0 ? '' : ` (and ${formatCount(others.length)} more)`;
+    this.#rejections += 1;
+    const message = `router ${router} rejected the ${first.kind} ${name}${more}: ${first.reason}`;
+    this.#publish(router, 'router-change-rejected', message);
+  }
+
+  #publish(router: string, type: string, message: string): void {
+    this.#options.publishEvent({
+      namespace: 'router',
+      event_type: type,
+      router_id: router,
+      router_online: true,
+      message,
+    });
+  }
+}
+
+function versionKeyOf(rejection: Rejection): string {
+  return `${keyOf(rejection)}/${rejection.version}`;
+}

@@ -1,0 +1,144 @@
+/** Reports of real router clients, through real controllers, to the wait of the command line. */
+import test, { type ExecutionContext } from 'ava';
+import { prepareWait, type WaitSettings, waitForRouters } from '../../../console/cli/commands/routers/wait.js';
+import { Output } from '../../../console/cli/output/output.js';
+import {
+  type ApplyHandler,
+  connectRouter,
+  formatPosition,
+  type Position,
+  QuorateError,
+  type RouterOptions,
+} from '../../../messaging/index.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = await startCluster({ controllers: 2 });
+const { api } = cluster;
+const events: string[] = [];
+api.watchEvents((event) => {
+  if (event.namespace === 'router' && event.event_type.includes('reject')) events.push(event.message ?? '');
+});
+test.after.always(() => cluster.end());
+
+async function startRouter(t: ExecutionContext, id: string, handler?: ApplyHandler, scope?: RouterOptions['scope']) {
+  const dataDirectory = temporaryDirectory(id);
+  const router = await connectRouter({ cluster: cluster.name, servers: [cluster.natsUrl], id, dataDirectory, scope });
+  t.teardown(() => router.close());
+  if (handler !== undefined) router.onApply(handler);
+  await router.whenLive();
+  return router;
+}
+
+const refusesTag =
+  (tag: string): ApplyHandler =>
+  ({ type, entity }) => {
+    const port = entity.tags[tag];
+    if (type !== 'deleted' && port !== undefined)
+      throw new Error(`port ${port}${port === '8443' ? '\u001b[2J' : ''} is in use`);
+  };
+
+const create = async (id: string, tags: Record<string, string> = {}, options = {}): Promise<Position> =>
+  (await api.request('model.create', { kind: 'service', id, name: id, tags }, options)).position;
+
+const flags = (given: Partial<WaitSettings>): WaitSettings => ({
+  wait: true,
+  waitTimeoutMs: undefined,
+  undoOnReject: false,
+  ...given,
+});
+
+async function wait(position: Position | null, given: Partial<WaitSettings> = {}) {
+  let printed = '';
+  const stdout = { write: (text: string) => (printed += text) };
+  const io = { stdin: process.stdin, stdout, stderr: { write() {} }, env: {} };
+  const context = { out: new Output(io, { json: false, quiet: false, noColor: true }), signal: AbortSignal.any([]) };
+  const outcome = await waitForRouters(context, api, flags(given), position).catch((error: unknown) => error);
+  return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
+}
+
+test.serial('routers are counted as applied, received, rejected or offline; an undo ends the rejection', async (t) => {
+  await api.request('model.create', { kind: 'router', id: 'never', name: 'never' });
+  await Promise.all([
+    startRouter(t, 'a', () => {}),
+    startRouter(t, 'b', refusesTag('port')),
+    startRouter(t, 'silent'),
+    startRouter(t, 'gone', () => {}).then((router) => router.close()),
+  ]);
+  t.deepEqual(await wait(await create('fine')), {
+    printed: '  2 applied, 1 received, 2 offline (gone, never)\n',
+    error: undefined,
+  });
+
+  const bad = await create('web', { port: '8443' });
+  const { printed, error } = await wait(bad);
+  t.regex(printed, /^ {2}1 applied, 1 received, 1 rejected \(b: port 8443.* is in use\), 2 offline/);
+  t.false(printed.includes('\u001b'));
+  t.is(error?.code, 'change-rejected');
+  t.is(error?.remedy, `Take it back with: quorate model undo ${formatPosition(bad)}`);
+  t.is((await wait(await create('other'), { undoOnReject: true })).error, undefined, 'not the fault of a later change');
+  t.is((await wait(null)).error?.message, '1 router rejected an earlier change of the service web');
+
+  await cluster.transfer();
+  const rejections = await eventually(
+    async () => {
+      const found = await api.request('routers.rejections', {});
+      return found.routers > 0 && found;
+    },
+    { what: 'the new leader to know the rejection' },
+  );
+  t.like(rejections, { routers: 1, entities: [{ name: 'web', routers: 1, router: 'b', change: bad }] });
+  t.is((await api.request('status.get', {}, { node: 'leader' })).routers.rejecting, 1);
+
+  const undone = await api.request('model.undo', { change: formatPosition(bad) });
+  t.is((await wait(undone.position)).error, undefined);
+  t.deepEqual(await api.request('routers.rejections', {}), { routers: 0, entities: [] });
+  t.regex(events[0] ?? '', /^router b rejected the service web: port 8443/);
+});
+
+test.serial('--undo-on-reject takes back the whole command, and a repetition does not claim success', async (t) => {
+  await startRouter(t, 'a', refusesTag('port'));
+  const requestId = 'deploy-0001';
+  await prepareWait(api, flags({ requestId }));
+  await create('first', { port: '1' }, { requestId });
+  await create('of-somebody-else');
+  const last = await create('second', {}, { requestId: `${requestId}-2`, partOf: requestId });
+  const { printed, error } = await wait(last, { undoOnReject: true, requestId });
+  t.regex(printed, /1 rejected \(a: port 1 is in use\).*\n {2}Undone at r\d+@1:\n {2}1 applied/);
+  t.is(error?.message, '1 router rejected the change, so it was undone');
+  const { entities } = await api.request('model.list', { kind: 'service' });
+  t.deepEqual(
+    entities.map(({ id }) => id),
+    ['fine', 'of-somebody-else', 'other'],
+  );
+  await t.throwsAsync(prepareWait(api, flags({ requestId })), { message: /deploy-0001 was rejected by a router/ });
+  await eventually(() => events.includes('router a no longer rejects anything'), { what: 'the event of the end' });
+});
+
+test.serial('a handler that hangs fails the wait at its timeout, and nothing is undone', async (t) => {
+  await startRouter(t, 'a', ({ entity }) => entity.id === 'slow' && new Promise(() => {}));
+  const { printed, error } = await wait(await create('slow'), { waitTimeoutMs: 300, undoOnReject: true });
+  t.regex(printed, /^ {2}1 pending \(a\)/);
+  t.is(error?.code, 'timeout');
+  await t.notThrowsAsync(api.request('model.get', { kind: 'service', id: 'slow' }));
+});
+
+test.serial('a policy that brings a bad entity into the part of a router is rejected', async (t) => {
+  await api.request('model.create', { kind: 'router', id: 'a', name: 'a' });
+  await create('old', { secret: '22' });
+  await startRouter(t, 'a', refusesTag('secret'), 'own');
+  const spec = { type: 'Dial', routerRoles: ['@a'], serviceRoles: ['@old'] };
+  const { position } = await api.request('model.create', { kind: 'policy', name: 'reach', spec });
+  t.regex((await wait(position)).printed, /1 rejected \(a: port 22 is in use\)/);
+});
+
+test.serial('a position that the cluster never had is refused', async (t) => {
+  const { position } = await api.request('routers.rollout', {});
+  const { timeline, indexType, index } = position;
+  for (const other of [
+    { timeline, indexType, index: index + 1_000 },
+    { timeline: { id: 'other', epoch: 1 }, indexType, index },
+  ])
+    await t.throwsAsync(api.request('routers.rollout', { position: other }), { code: 'not-found' });
+});
