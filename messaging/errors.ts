@@ -147,6 +147,10 @@ export const errorTable = {
     'The file cannot be imported.',
     'Give a complete file from `quorate export` or `ziti ops export`.',
   ),
+  'change-rejected': entry(
+    'The change was written, but at least one router rejected it.',
+    'Remove the cause on the router, correct the entity, or take the change back with `quorate model undo`.',
+  ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',
     'Fix the problem of each named entity, then run the same import again. It skips entities that exist.',

@@ -26,6 +26,7 @@ import {
   sha256Schema,
   workflowParametersSchema,
 } from './operations.js';
+import { rejectionsSchema, rolloutParamsSchema, rolloutSchema } from './rollout.js';
 import { routerViewSchema } from './router.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
@@ -118,6 +119,23 @@ export const apiVerbs = {
       limit: z.int().min(1).max(1000).default(500),
     }),
     result: z.object({ routers: z.array(routerViewSchema), more: z.boolean() }),
+  },
+  'routers.rollout': {
+    summary:
+      'Counts the routers that have applied, received or rejected a change. Refused with `not-found` for a position of another timeline.',
+    to: 'leader',
+    changes: false,
+    since: 6,
+    params: rolloutParamsSchema,
+    result: rolloutSchema,
+  },
+  'routers.rejections': {
+    summary: 'Lists the entities that online routers reject.',
+    to: 'leader',
+    changes: false,
+    since: 6,
+    params: none,
+    result: rejectionsSchema,
   },
   'model.create': {
     summary: 'Creates an entity.',

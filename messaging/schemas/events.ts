@@ -92,7 +92,7 @@ export type ClusterEvent = z.infer<typeof clusterEventSchema>;
 export const routerEventSchema = z.object({
   ...common,
   namespace: z.literal('router'),
-  /** `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`. */
+  /** `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`, `router-rejection-cleared`. */
   event_type: z.string(),
   router_id: z.string(),
   router_online: z.boolean(),

@@ -166,8 +166,8 @@ export const nodeStatusSchema = z.object({
   gates: z.array(z.string()).default([]),
   /** Index of the newest model change that this controller has published as leader. */
   publishedIndex: z.int(),
-  /** Number of connected routers, and of all known routers. */
-  routers: z.object({ online: z.int(), known: z.int() }),
+  /** Number of connected routers, and of all known routers. On the leader also of those that reject an entity, if any. */
+  routers: z.object({ online: z.int(), known: z.int(), rejecting: z.int().optional() }),
   /** Counters since the start. Readers calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

@@ -39,6 +39,7 @@ import { EntityWrites, partOfStamp } from './entity-writes.js';
 import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
+import { Rollouts } from './rollouts.js';
 import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */
@@ -82,6 +83,12 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     return running;
   }
 
+  function routerService(): RouterService {
+    const running = sources.services.routers;
+    if (running === undefined) throw new QuorateError(state.absence);
+    return running;
+  }
+
   function meta(): ModelMeta {
     const held = storage.model.meta();
     const absence = state.absence;
@@ -112,6 +119,7 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
   }
 
   const repeats = new Idempotency(resultsRememberedMax);
+  const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
   const hashes = new ModelHashes({ storage, clock, replica });
 
   /** Waits until the model may be read such that everything committed before is seen. */
@@ -170,14 +178,18 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     },
 
     'routers.list': (params) => {
-      const service = sources.services.routers;
-      if (service === undefined) throw new QuorateError(state.absence);
+      const service = routerService();
       const { after, limit } = params;
       return () => {
         const routers = service.routers(after, limit + 1);
         return { routers: routers.slice(0, limit), more: routers.length > limit };
       };
     },
+    'routers.rollout': async (params) => {
+      await readBarrier(replica());
+      return rollouts.rollout(routerService().reports, params);
+    },
+    'routers.rejections': () => rollouts.rejections(routerService().reports),
 
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {

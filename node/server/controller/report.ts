@@ -103,7 +103,13 @@ export class Report {
       transport: { dropped: transport.dropped, backlogBytes: transport.backlogBytes() },
       statusesUndecodable: watches.board.undecodable,
       health: judgeHealth(watches.board.facts(config.cluster, !connections.service.isClosed())),
-      routers: routers && { counters: routers.counters(), states: routers.states(), syncs: routers.syncs() },
+      routers: routers && {
+        counters: routers.counters(),
+        states: routers.states(),
+        syncs: routers.syncs(),
+        reports: state.isLeading ? routers.reports.states() : undefined,
+        rejections: routers.reports.rejections,
+      },
       servesRouters: services.servesRouters(),
       snapshots: { written: storage.snapshotsWritten(), sentBytes: snapshotServer.sentBytes },
     };

@@ -10,6 +10,7 @@ import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
 import type { Claim, RouterStates, Standing } from './presence.js';
+import type { RouterReports } from './reports.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
@@ -80,6 +81,8 @@ export interface RouterServiceCounters {
 }
 
 export interface RouterService {
+  /** What the routers' programs have applied. Complete only on the leader. */
+  readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
   /** Positions of the online routers. */
@@ -89,7 +92,7 @@ export interface RouterService {
   /** Tells a router to fetch the whole model again. Routers before 0.3.0 ignore this. */
   reload(router: string): void;
   /** For the status of this controller. */
-  presence(): { readonly online: number; readonly known: number };
+  presence(): { readonly online: number; readonly known: number; readonly rejecting?: number };
   counters(): RouterServiceCounters;
   states(): RouterStates;
   /** Requests for the model that wait for it. */

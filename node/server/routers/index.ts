@@ -10,5 +10,6 @@ export { knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
 export { isBeyond, type Objection } from './objections.js';
-export type { Claim, RouterStates } from './presence.js';
+export type { Claim, Progress, RouterStates } from './presence.js';
+export type { RouterReports } from './reports.js';
 export { createRouterService } from './service.js';

@@ -27,12 +27,14 @@ import { serviceLimits as limits } from './limits.js';
 import { RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
 import { type Claim, Presence, type RouterStates, type Standing } from './presence.js';
+import { RouterReports } from './reports.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);
 }
 
 class NatsRouterService implements RouterService {
+  readonly reports: RouterReports;
   readonly #options: RouterServiceOptions;
   readonly #now: () => number;
   readonly #heartbeatMs: number;
@@ -75,6 +77,12 @@ class NatsRouterService implements RouterService {
       routersMax: limits.routersMax,
     });
     const shared = { ...options, now: this.#now, counters: this.#counters };
+    this.reports = new RouterReports({
+      ...shared,
+      presence: this.#presence,
+      standing: () => this.#standing(),
+      nudge: (router, reason) => this.#nudge(router, reason),
+    });
     this.#messages = new RouterMessages(shared);
     this.#answers = new RouterAnswers({
       ...shared,
@@ -114,8 +122,10 @@ class NatsRouterService implements RouterService {
     this.#tell(router, { v: protocolVersion, what: 'reload' });
   }
 
-  presence(): { readonly online: number; readonly known: number } {
-    return { online: this.#presence.online, known: this.#presence.known };
+  presence(): ReturnType<RouterService['presence']> {
+    const { online, known } = this.#presence;
+    const rejecting = this.#options.isLeader() ? this.#presence.rejecting : 0;
+    return rejecting === 0 ? { online, known } : { online, known, rejecting };
   }
 
   states(): RouterStates {
@@ -237,6 +247,7 @@ class NatsRouterService implements RouterService {
     if (disabled !== null) this.#presence.refuse(heartbeat.router, disabled);
     if (!this.#options.isLeader()) return;
     this.#publishTransitions();
+    this.reports.heard(heartbeat.router);
     const reason = disabled?.message ?? nudge;
     if (reason !== null) this.#nudge(heartbeat.router, reason);
   }

@@ -35,6 +35,7 @@ import {
   stepRecordSchema,
   workflowParametersSchema,
 } from '../../../messaging/schemas/operations.js';
+import { appliedSchema, rejectionSchema } from '../../../messaging/schemas/rollout.js';
 import {
   endpointListSchema,
   endpointSchema,
@@ -76,6 +77,8 @@ const named = {
   undoObstacleSchema: { title: 'Undo obstacle', schema: undoObstacleSchema },
   endpointSchema: { title: 'Endpoint', schema: endpointSchema },
   endpointListSchema: { title: 'Endpoint list', schema: endpointListSchema },
+  appliedSchema: { title: 'Applied', schema: appliedSchema },
+  rejectionSchema: { title: 'Rejection', schema: rejectionSchema },
   routerViewSchema: { title: 'Router view', schema: routerViewSchema },
   nodeStatusSchema: { title: 'Status', schema: nodeStatusSchema },
   configurationSchema: { title: 'Configuration', schema: configurationSchema },

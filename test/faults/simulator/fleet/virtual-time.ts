@@ -154,6 +154,7 @@ class Timer {
 /** The asynchronous file calls that controllers and routers make, done at once. */
 const blockingFileCalls = {
   readFile: async (path: string, encoding: BufferEncoding) => fs.readFileSync(path, encoding),
+  readdir: async (path: string) => fs.readdirSync(path),
   rm: async (path: string, options?: fs.RmOptions) => fs.rmSync(path, options),
   mkdir: async (path: string, options?: fs.MakeDirectoryOptions) => fs.mkdirSync(path, options),
   rename: async (from: string, to: string) => fs.renameSync(from, to),
