@@ -1,12 +1,20 @@
 /** The kinds of entities. To add a kind, write a file beside this one and add its line here. */
 import { QuorateError } from '../errors.js';
+import { configKind, configTypeKind } from './config.js';
 import { identityKind } from './identity.js';
 import type { KindDefinition } from './kind.js';
 import { policyKind } from './policy.js';
 import { routerKind } from './router.js';
 import { serviceKind } from './service.js';
 
-export const kinds: readonly KindDefinition[] = [identityKind, policyKind, routerKind, serviceKind];
+export const kinds: readonly KindDefinition[] = [
+  configKind,
+  configTypeKind,
+  identityKind,
+  policyKind,
+  routerKind,
+  serviceKind,
+];
 
 const byName: ReadonlyMap<string, KindDefinition> = new Map(kinds.map((definition) => [definition.kind, definition]));
 

@@ -29,6 +29,8 @@ export interface KindDefinition {
   readonly parsePatch: (patch: Spec) => Spec;
   /** The entities that must exist for as long as this one does. A pure function of a valid spec; part of applying. */
   readonly references: (spec: Spec) => readonly EntityReference[];
+  /** Fields of the spec, or `name`, that no update may change. Part of applying. */
+  readonly fixed: readonly string[];
   /** For documentation and forms. */
   readonly fields: Readonly<Record<string, z.ZodType>>;
 }
@@ -38,15 +40,17 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
   readonly plural: string;
   readonly summary: string;
   readonly fields: Fields;
+  readonly fixed?: readonly string[];
   readonly references?: (spec: z.output<z.ZodObject<Fields>>) => readonly EntityReference[];
 }): KindDefinition {
-  const { kind, plural, summary, fields, references } = given;
+  const { kind, plural, summary, fields, fixed = [], references } = given;
   const schema = z.strictObject(fields);
   return {
     kind,
     plural,
     summary,
     fields,
+    fixed,
     parseSpec: (spec) => accept(kind, compiled(schema).safeParse(spec, plainWords)),
     parsePatch: (patch) => parsePatch(kind, fields, patch),
     // A stored spec went through `parseSpec` before it was proposed.
@@ -63,8 +67,11 @@ function parsePatch(kind: string, fields: Readonly<Record<string, z.ZodType>>, p
     const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (field === undefined) throw invalid(kind, name, 'is not a known field');
     const result = field.safeParse(value === null ? undefined : value, plainWords);
-    if (!result.success)
-      throw invalid(kind, name, value === null ? 'is required and has no default' : firstIssue(result.error).message);
+    if (!result.success) {
+      if (value === null) throw invalid(kind, name, 'is required and has no default');
+      const { path, message } = firstIssue(result.error);
+      throw invalid(kind, path === '' || Array.isArray(value) ? name : `${name}.${path}`, message);
+    }
     parsed.push([name, result.data ?? null]);
   }
   return Object.fromEntries(parsed);
@@ -94,7 +101,7 @@ const rolesMax = 256;
 const attributePattern = /^[A-Za-z0-9_.:-]{1,64}$/;
 const selectorPattern = /^(#[A-Za-z0-9_.:-]{1,64}|@[A-Za-z0-9_.-]{1,128})$/;
 
-const distinct = (list: readonly string[]) => new Set(list).size === list.length;
+export const distinct = (list: readonly string[]) => new Set(list).size === list.length;
 
 /** Attributes by which policies select an entity. */
 export const roleAttributes = z

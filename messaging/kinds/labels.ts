@@ -1,4 +1,5 @@
 /** The rules for the name and the tags of an entity, which are the same for all kinds. */
+import { entityIdSchema } from '../schemas/model.js';
 import { invalid, isCleanText } from './kind.js';
 
 /** Tags of one entity. Also checked where a patch is applied, because patches add up. */
@@ -9,6 +10,18 @@ const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 export function checkName(kind: string, name: string): void {
   if (!isCleanText(name)) throw invalid(kind, 'name', 'contains a control character or a damaged character');
   if (name.trim() !== name || name === '') throw invalid(kind, 'name', 'is empty, or begins or ends with a space');
+}
+
+/** Configs and their types are referred to by id, so their names are their ids where that is possible. */
+export function defaultId(kind: string, name: string): string | undefined {
+  return kind === 'configType' || (kind === 'config' && entityIdSchema.safeParse(name).success) ? name : undefined;
+}
+
+export function checkId(kind: string, id: string | undefined, name: string): void {
+  if (kind !== 'configType') return;
+  if (!entityIdSchema.safeParse(name).success)
+    throw invalid(kind, 'name', 'must be 1 to 128 of the characters A-Z a-z 0-9 _ . -');
+  if (id !== undefined && id !== name) throw invalid(kind, 'id', 'must be the same as the name, or be left out');
 }
 
 export function checkTags(kind: string, tags: Readonly<Record<string, string | null>>): void {

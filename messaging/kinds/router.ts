@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { configReferences, configs } from './config.js';
 import { defineKind, roleAttributes } from './kind.js';
 
 export const routerKind = defineKind({
@@ -13,5 +14,7 @@ export const routerKind = defineKind({
     cost: z.int().min(0).max(65_535).default(0),
     /** Paths may begin or end here, but not pass through. */
     noTraversal: z.boolean().default(false),
+    configs,
   },
+  references: configReferences,
 });

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { configReferences, configs } from './config.js';
 import { defineKind, roleAttributes } from './kind.js';
 
 export const serviceKind = defineKind({
@@ -10,5 +11,7 @@ export const serviceKind = defineKind({
     encryptionRequired: z.boolean().default(true),
     /** How one of several terminators is chosen. */
     terminatorStrategy: z.enum(['smartrouting', 'weighted', 'random', 'ha', 'sticky']).default('smartrouting'),
+    configs,
   },
+  references: configReferences,
 });

@@ -2,6 +2,8 @@
 
 import { entitiesSha256 } from '../entity-hash.js';
 import { RunningSum } from '../entity-sum.js';
+import { configOf } from '../kinds/config.js';
+import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import type { Position } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
@@ -65,6 +67,12 @@ export class RouterModel implements ModelView {
 
   kinds(): readonly string[] {
     return [...this.#kinds.keys()];
+  }
+
+  /** The data of the config of this type that a router or service refers to. */
+  configData(kind: 'router' | 'service', id: string, type: string): JsonMap | undefined {
+    const data = configOf(this, this.get(kind, id), type)?.spec['data'];
+    return isJsonMap(data) ? data : undefined;
   }
 
   /**

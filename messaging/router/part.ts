@@ -1,15 +1,16 @@
 /**
- * The part of the model that one router needs: itself, the policies that select it, and the services and identities that those
- * policies join.
+ * The part of the model that one router needs: itself, the policies that select it, the services and identities that those
+ * policies join, and the configs of itself and of those services, with their types.
  *
  * Controllers choose the part when they send the model. From then on the router keeps it up to date with the same rules, from the
  * changes that all routers receive. The router can do this because membership in the part depends only on its own entity and its
- * policies. One case needs a controller: when a policy or the router's attributes change to select *more* entities, the router
- * does not have those entities. Such a change is not applied, and the part is fetched again.
+ * policies. One case needs a controller: when a change selects *more* entities, or refers to another config, the router does not
+ * have those entities. Such a change is not applied, and the part is fetched again.
  *
  * Pure; a `Part` is never changed. The alternative, sending each router its own changes, would cost the leader work and memory
  * for each router.
  */
+import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import { attributesOf, type PolicySide, type Selection, selectionOf, selects } from '../selection.js';
 
@@ -20,13 +21,31 @@ export interface Part {
   readonly self: Entity | null;
   /** Policies that select the router, by id. */
   readonly policies: ReadonlyMap<string, Entity>;
+  /** The services of the part that refer to configs, by id. */
+  readonly configured: ReadonlyMap<string, Entity>;
+  /** The type of each config in the part, by the config's id. */
+  readonly configs: ReadonlyMap<string, string>;
 }
 
 /** @param entities the part, possibly with other entities, which have no effect. */
 export function partOf(router: string, entities: readonly Entity[]): Part {
   const self = entities.find((entity) => entity.kind === 'router' && entity.id === router) ?? null;
   const policies = entities.filter((entity) => entity.kind === 'policy' && selectsRouter(entity, self));
-  return { router, self, policies: new Map(policies.map((policy) => [policy.id, policy])) };
+  const byId = (some: readonly Entity[]) => new Map(some.map((entity) => [entity.id, entity]));
+  const configured = entities.filter((entity) => entity.kind === 'service' && configIdsOf(entity).length > 0);
+  const configs = new Map(
+    entities.filter(({ kind }) => kind === 'config').map((config) => [config.id, typeOfConfig(config)]),
+  );
+  return withoutUnused({ router, self, policies: byId(policies), configured: byId(configured), configs });
+}
+
+/** Drops the services that no policy joins, and the configs that nothing refers to. */
+function withoutUnused(part: Part): Part {
+  if (part.configs.size === 0) return part;
+  const { router, self, policies } = part;
+  const configured = new Map([...part.configured].filter(([, service]) => joins(part, 'serviceRoles', service)));
+  const used = new Set([...configured.values(), ...(self === null ? [] : [self])].flatMap(configIdsOf));
+  return { router, self, policies, configured, configs: new Map([...part.configs].filter(([id]) => used.has(id))) };
 }
 
 export function contains(part: Part, entity: Entity): boolean {
@@ -39,6 +58,10 @@ export function contains(part: Part, entity: Entity): boolean {
       return joins(part, 'serviceRoles', entity);
     case 'identity':
       return joins(part, 'identityRoles', entity);
+    case 'config':
+      return part.configs.has(entity.id);
+    case 'configType':
+      return [...part.configs.values()].includes(entity.id);
     default:
       return false;
   }
@@ -48,12 +71,22 @@ export function contains(part: Part, entity: Entity): boolean {
  * The part after a change; null if the change brings entities into it that the router does not have. If the part only shrinks,
  * the caller removes the entities that it no longer contains.
  */
-export function partAfter(part: Part, { type, entity }: Pick<ModelChange, 'type' | 'entity'>): Part | null {
+export function partAfter(part: Part, change: Pick<ModelChange, 'type' | 'entity'>): Part | null {
+  const after = changed(part, change);
+  return after === null || after === part ? after : withoutUnused(after);
+}
+
+function changed(part: Part, { type, entity }: Pick<ModelChange, 'type' | 'entity'>): Part | null {
   switch (entity.kind) {
     case 'router':
       return entity.id === part.router ? withSelf(part, type === 'deleted' ? null : entity) : part;
     case 'policy':
       return withPolicy(part, entity, type === 'deleted' || !selectsRouter(entity, part.self));
+    case 'service':
+      return withService(part, entity, type === 'deleted');
+    case 'config':
+      // After a restore, the same id may belong to a config of a type that the router does not hold.
+      return (part.configs.get(entity.id) ?? typeOfConfig(entity)) === typeOfConfig(entity) ? part : null;
     default:
       return part;
   }
@@ -64,8 +97,23 @@ export function partAfterAll(part: Part, changes: readonly Pick<ModelChange, 'ty
   return changes.reduce<Part | null>((before, change) => (before === null ? null : partAfter(before, change)), part);
 }
 
+function lacksConfig(part: Part, holder: Entity): boolean {
+  return configIdsOf(holder).some((id) => !part.configs.has(id));
+}
+
+function withService(part: Part, service: Entity, isDeleted: boolean): Part | null {
+  const isConfigured = !isDeleted && configIdsOf(service).length > 0 && joins(part, 'serviceRoles', service);
+  if (!isConfigured && !part.configured.has(service.id)) return part;
+  if (isConfigured && lacksConfig(part, service)) return null;
+  const configured = new Map(part.configured);
+  if (isConfigured) configured.set(service.id, service);
+  else configured.delete(service.id);
+  return Object.assign({}, part, { configured });
+}
+
 function withSelf(part: Part, self: Entity | null): Part | null {
   if (self === null) return { ...part, self, policies: new Map() };
+  if (lacksConfig(part, self)) return null;
   // A policy that the router does not hold may select its new attribute.
   const had = part.self === null ? null : new Set(attributesOf(part.self));
   if (had === null || attributesOf(self).some((attribute) => !had.has(attribute))) return null;

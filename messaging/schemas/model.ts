@@ -45,14 +45,19 @@ export type SpecFieldType = 'text' | 'texts' | 'number' | 'boolean';
 
 /**
  * Types of the fields in a spec, for converting text (YAML, a spreadsheet, a flag) to values. Controllers decide which values are
- * allowed. A field has the same type in every kind.
+ * allowed. A field has the same type in every kind. Fields with nested JSON are in {@link documentFields}.
  */
 export const specFields: Readonly<Record<string, Readonly<Record<string, SpecFieldType>>>> = {
-  router: { roleAttributes: 'texts', disabled: 'boolean', cost: 'number', noTraversal: 'boolean' },
-  service: { roleAttributes: 'texts', encryptionRequired: 'boolean', terminatorStrategy: 'text' },
+  router: { roleAttributes: 'texts', disabled: 'boolean', cost: 'number', noTraversal: 'boolean', configs: 'texts' },
+  service: { roleAttributes: 'texts', encryptionRequired: 'boolean', terminatorStrategy: 'text', configs: 'texts' },
   identity: { type: 'text', roleAttributes: 'texts', externalId: 'text', disabled: 'boolean' },
   policy: { type: 'text', semantic: 'text', identityRoles: 'texts', serviceRoles: 'texts', routerRoles: 'texts' },
+  config: { type: 'text' },
+  configType: {},
 };
+
+/** The field of a kind's spec that holds nested JSON. */
+export const documentFields: Readonly<Record<string, string>> = { config: 'data', configType: 'schema' };
 
 /** Name of each kind in events (`entityType`), after OpenZiti's names. */
 export const entityTypeOfKind: Readonly<Record<string, string>> = {
@@ -60,6 +65,8 @@ export const entityTypeOfKind: Readonly<Record<string, string>> = {
   service: 'services',
   identity: 'identities',
   policy: 'policies',
+  config: 'configs',
+  configType: 'configTypes',
 };
 
 /** A change of the model, as stored in the journal and sent to routers. */

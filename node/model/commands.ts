@@ -12,6 +12,8 @@
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/errors.js';
 import { featureGates } from '../../messaging/feature-gates.js';
+import { usesConfigs } from '../../messaging/kinds/config.js';
+import type { Spec } from '../../messaging/kinds/index.js';
 import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions } from '../../messaging/protocol.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
@@ -32,6 +34,8 @@ export interface Stamp {
    * Left out where the request id itself shows it (`commandIdOf`).
    */
   readonly partOf?: string;
+  /** For the data of a config: the hash of the schema against which the leader validated it. Needs the gate `typed-config`. */
+  readonly schemaSha256?: string;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -144,6 +148,22 @@ export type Command =
   | RestoreCommand
   | NoopCommand;
 
+/** The entity that a command changes, and the fields of its spec that the command sets. */
+export function subjectOf(command: EntityCommand): {
+  readonly kind: string;
+  readonly id: string;
+  readonly spec?: Spec;
+} {
+  if (command.type === 'import') return command.entity;
+  return command.type === 'update' ? { kind: command.kind, id: command.id, spec: command.patch.spec } : command;
+}
+
+/** Whether the command needs the gate `typed-config`. */
+export function isAboutConfigs(command: EntityCommand): boolean {
+  const { kind, spec } = subjectOf(command);
+  return usesConfigs(kind, spec);
+}
+
 /** This member cannot apply a committed entry, and must stop before it. */
 export class UnappliableEntry extends QuorateError {
   /** `newer`: a newer version wrote the entry, so upgrade this member. `undecodable`: the entry is damaged, or there is a bug. */
@@ -171,12 +191,13 @@ export function encodeCommand(command: Command): Uint8Array {
  * fields follow the others as one object, and exist only in this encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf } = command;
+  const { partOf, schemaSha256 } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
-  const hasOptions = partOf !== undefined || createdAt !== undefined;
-  fields[0] = featureGates[hasOptions ? 'lasting-journal' : 'json-commands'].since;
-  if (hasOptions) fields.push({ partOf, createdAt });
+  const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
+  const gate = isAboutConfigs(command) ? 'typed-config' : plain;
+  fields[0] = featureGates[gate].since;
+  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256 });
   return Buffer.from(JSON.stringify(fields));
 }
 
@@ -258,7 +279,7 @@ export function decodeCommand(data: Uint8Array, formatMax: number = supportedVer
   const command = takeUp(type, fields);
   if (command === undefined)
     throw new UnappliableEntry('undecodable', `the log holds a command that does not exist: ${type}`);
-  const hasOptions = data[0] === bracket && format === featureGates['lasting-journal'].since;
+  const hasOptions = data[0] === bracket && format >= featureGates['lasting-journal'].since;
   return hasOptions ? Object.assign(command, fields.at(-1)) : command;
 }
 

@@ -4,6 +4,7 @@ import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
 import { tagsMax } from '../../messaging/kinds/labels.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
+import { brokenConfigRule, changedFixedField } from './config-rules.js';
 import { merge, ownValue } from './history.js';
 import { invariant } from './invariant.js';
 import { byCodeUnit, type ChangeRow, type EntityReference, type EntityStore } from './store.js';
@@ -66,29 +67,32 @@ function keysOf({ tags = {}, spec = {} }: EntityPatch): string {
 
 function create(store: EntityStore, command: CreateCommand): EntityChange {
   const { kind, id, name, tags, spec, at } = command;
-  return insert(store, { kind, id, name, version: 1, createdAt: at, updatedAt: at, tags, spec });
+  return insert(store, { kind, id, name, version: 1, createdAt: at, updatedAt: at, tags, spec }, command);
 }
 
-function importEntity(store: EntityStore, { entity }: ImportCommand): EntityChange {
+function importEntity(store: EntityStore, command: ImportCommand): EntityChange {
+  const { entity } = command;
   const { kind, id } = entity;
   const held = store.get(kind, id);
-  if (held === undefined) return insert(store, entity);
+  if (held === undefined) return insert(store, entity, command);
   if (canonicalJson(held) === canonicalJson(entity)) return { ok: true, type: 'unchanged', entity: held };
   return refuse('already-exists', `there is already a ${kind} with the id ${id}, and it is different`);
 }
 
-function insert(store: EntityStore, entity: Entity): EntityChange {
+function insert(store: EntityStore, entity: Entity, command: EntityCommand): EntityChange {
   const { kind, id, name, spec } = entity;
   const references = definitionOf(kind).references(spec);
   const missing = firstMissing(store, references);
+  const broken =
+    missing === undefined ? brokenConfigRule(store, entity, command) : referenceMissing(kind, name, missing);
   // Nearly every entity is new, so its id and name are looked up only when the store refuses it.
-  if (missing === undefined && store.insert(entity, references)) return { ok: true, type: 'created', entity };
+  if (broken === undefined && store.insert(entity, references)) return { ok: true, type: 'created', entity };
   if (store.get(kind, id) !== undefined)
     return refuse('already-exists', `there is already a ${kind} with the id ${id}`);
   const holder = store.idOfName(kind, name);
   if (holder !== undefined) return nameTaken(kind, name, holder);
-  invariant(missing !== undefined, () => `the store refused the new ${kind} ${id}`);
-  return referenceMissing(kind, name, missing);
+  invariant(broken !== undefined, () => `the store refused the new ${kind} ${id}`);
+  return refuse(broken.code, broken.message);
 }
 
 function update(store: EntityStore, command: UpdateCommand): EntityChange {
@@ -121,6 +125,8 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
     tags,
     spec,
   };
+  const broken = changedFixedField(definition, before, entity) ?? brokenConfigRule(store, entity, command);
+  if (broken !== undefined) return refuse(broken.code, broken.message);
   store.replace(entity, references);
   return { ok: true, type: 'updated', entity, replaced: replacedBy(patch, before) };
 }
@@ -192,7 +198,7 @@ function nameTaken(kind: string, name: string, holder: string): EntityChange {
   return refuse('name-taken', `there is already a ${kind} called ${name}, with the id ${holder}`);
 }
 
-function referenceMissing(kind: string, name: string, missing: EntityReference): EntityChange {
+function referenceMissing(kind: string, name: string, missing: EntityReference): EntityChange & { readonly ok: false } {
   return refuse(
     'reference-missing',
     `the ${kind} ${name} refers to the ${missing.kind} ${missing.id}, which does not exist`,

@@ -12,6 +12,7 @@
 export * from '../../messaging/kinds/index.js';
 export * from './apply.js';
 export * from './commands.js';
+export { schemaSha256Of } from './config-rules.js';
 export { applyEntityCommand, changeTypeOf } from './entities.js';
 export * from './every-entity.js';
 export * from './gates.js';

@@ -6,7 +6,7 @@
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
 import { kindNamed } from '../../messaging/kinds/index.js';
 import { invalid } from '../../messaging/kinds/kind.js';
-import { checkName, checkTags } from '../../messaging/kinds/labels.js';
+import { checkId, checkName, checkTags, defaultId } from '../../messaging/kinds/labels.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
 
 /** Leaves room for later updates: routers refuse a version that is not a safe integer. */
@@ -20,12 +20,13 @@ const importedVersionMax = 2 ** 52;
 export function prepareCreate(draft: ApiParsedParams<'model.create'>, stamp: Stamp): CreateCommand {
   const kind = kindNamed(draft.kind);
   checkName(draft.kind, draft.name);
+  checkId(draft.kind, draft.id, draft.name);
   checkTags(draft.kind, draft.tags);
   return {
     type: 'create',
     ...stamp,
     kind: draft.kind,
-    id: draft.id ?? stamp.requestId,
+    id: draft.id ?? defaultId(draft.kind, draft.name) ?? stamp.requestId,
     name: draft.name,
     tags: draft.tags,
     spec: kind.parseSpec(draft.spec),
@@ -52,6 +53,7 @@ export function prepareDelete(params: ApiParsedParams<'model.delete'>, stamp: St
 export function prepareImport(given: Entity, stamp: Stamp): ImportCommand {
   const kind = kindNamed(given.kind);
   checkName(given.kind, given.name);
+  checkId(given.kind, given.id, given.name);
   checkTags(given.kind, given.tags);
   if (given.version > importedVersionMax) throw invalid(given.kind, 'version', `is greater than ${importedVersionMax}`);
   return { type: 'import', ...stamp, entity: { ...given, spec: { ...kind.parseSpec(given.spec) } } };

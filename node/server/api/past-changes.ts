@@ -119,6 +119,21 @@ export class Counts {
   }
 }
 
+/** Half of the largest message that NATS carries by default. A change of a config has up to 128 KiB. */
+const listedBytesMax = 512 * 1024;
+
+/** Keeps a list of entities or changes within the size of an answer. */
+export class AnswerRoom {
+  #bytes = 0;
+
+  /** The first item always fits. Once an item does not, no later one does. */
+  takes(item: unknown): boolean {
+    const isFirst = this.#bytes === 0;
+    this.#bytes += Buffer.byteLength(JSON.stringify(item));
+    return isFirst || this.#bytes <= listedBytesMax;
+  }
+}
+
 type Answer = ApiResult<'model.history'>;
 
 /** Cursors are at least 1, but rows of earlier timelines may be below that. They get the numbers just under this one. */
@@ -153,10 +168,12 @@ async function entityBefore(
     rows.push(row);
     if (rows.length > limit) break;
   }
+  const room = new AnswerRoom();
   const changes = rows
     .slice(0, limit)
-    .map((row, place) => pastChange(meta, row, new Counts().add(row.type, kind).all, rows[place + 1]));
-  return { changes, next: rows.length > limit ? (rows[limit - 1]?.index ?? null) : null };
+    .map((row, place) => pastChange(meta, row, new Counts().add(row.type, kind).all, rows[place + 1]))
+    .filter((change) => room.takes(change));
+  return { changes, next: rows.length > changes.length ? (rows[changes.length - 1]?.index ?? null) : null };
 }
 
 /** Groups neighbouring changes by command. A command whose changes lie far apart is listed twice. */
@@ -171,10 +188,12 @@ async function commandsBefore(
     changes: [...commands.values()].map(({ last, counts }) => pastChange(meta, last, counts.all)),
     next,
   });
+  const room = new AnswerRoom();
   for await (const row of changesBack(journal, { before })) {
     const id = commandIdOf(row);
     const command = commands.get(id) ?? { last: row, counts: new Counts() };
-    if (!commands.has(id) && commands.size === limit) return page(row.index + 1);
+    if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(meta, row, []))))
+      return page(row.index + 1);
     commands.set(id, command);
     command.counts.add(row.type, row.entity.kind);
   }

@@ -4,7 +4,7 @@
  * another leader.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
@@ -30,6 +30,7 @@ import {
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
 import {
+  AnswerRoom,
   Counts,
   changesBack,
   changesOf,
@@ -40,6 +41,7 @@ import {
   pastChange,
   rowAt,
 } from './past-changes.js';
+import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 
 type Params = ApiParsedParams<'model.undo'>;
 type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter'>;
@@ -57,7 +59,12 @@ interface Undo {
   readonly commands: readonly EntityCommand[];
 }
 
-export async function planUndo(store: Store, params: Params, stamp: Stamp): Promise<Undo> {
+export async function planUndo(
+  store: Store,
+  params: Params,
+  stamp: Stamp,
+  schemas = new SchemaChecks(),
+): Promise<Undo> {
   const rows = await rowsOf(store, params);
   const nets = netChanges(rows, await changeBefore(store, rows));
   const later = new LaterChanges(store, nets);
@@ -65,6 +72,7 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
   const trial = new Trial(store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
   const counts = new Counts();
+  const room = new AnswerRoom();
   for (const [place, net] of nets.entries()) {
     if (place % pieceEntities === pieceEntities - 1) await nextTurn();
     const { kind, id } = net;
@@ -80,17 +88,24 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
       const shown = cause === undefined ? {} : { later: pastChange(metaOf(store), cause, []) };
-      obstacles.push({ kind, id, error: error().toWire(), ...shown });
+      obstacles.push({ kind, id, error: error().toWire(), ...(room.takes(shown) ? shown : {}) });
     };
     if (net.before === undefined) {
       hinder(() => notKept(store, `the previous version of the ${kind} ${net.last.entity.name}`));
       continue;
     }
-    const command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
+    let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
     if (command === null) continue;
     // Rows of earlier timelines may have indexes below 0, which stands for overwriting nothing.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
       hinder(() => changedSince(since, metaOf(store)), since);
+    try {
+      // The type may have been replaced since the data was valid.
+      if (needsSchemaCheck(command)) command = await schemas.checked(trial, command);
+    } catch (error) {
+      hinder(() => toQuorateError(error));
+      continue;
+    }
     const tried = applyEntityCommand(trial, command);
     if (!tried.ok) hinder(() => refusedWith(tried));
     const type = changeTypeOf[command.type];
@@ -100,7 +115,8 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
       now === undefined ? null : contentOf(now),
       tried.ok ? contentOf(tried.entity) : net.before,
     ];
-    steps.push({ type, kind, id, before, after: type === 'deleted' ? null : after });
+    const step = { type, kind, id, before, after: type === 'deleted' ? null : after };
+    if (steps.length < stepsShownMax && room.takes(step)) steps.push(step);
   }
   const [newest] = rows;
   const changed = new Counts();
@@ -111,7 +127,7 @@ export async function planUndo(store: Store, params: Params, stamp: Stamp): Prom
     plan: {
       change: pastChange(metaOf(store), newest, changed.all),
       counts: counts.all,
-      steps: steps.slice(0, stepsShownMax),
+      steps,
       obstacles,
       mayRun: obstacles.length === 0,
       position: later.seenThrough,
@@ -129,7 +145,9 @@ export async function runUndo(
   let { position } = plan;
   for (let from = 0; from < commands.length; from += underWayMax) {
     // Proposed in order, they are applied in order.
-    const answers = await Promise.allSettled(commands.slice(from, from + underWayMax).map(propose));
+    const answers = await Promise.allSettled(
+      commands.slice(from, from + underWayMax).map((command) => propose(command)),
+    );
     for (const answer of answers) {
       if (answer.status === 'rejected') throw answer.reason;
       position = answer.value.position;

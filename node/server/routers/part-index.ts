@@ -3,6 +3,7 @@
  * of the part and not of the model, because thousands of routers ask at once. The index covers one copy of the model that no
  * longer changes.
  */
+import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   attributesOf,
@@ -19,6 +20,12 @@ export interface PartOfRouter {
   readonly policies: readonly Entity[];
 }
 
+/** Configs and their types. Within one index, an equal key means the same policies and the same entities. */
+export interface ConfigGroup {
+  readonly key: string;
+  readonly entities: ReadonlySet<Entity>;
+}
+
 interface Kind {
   readonly all: Entity[];
   readonly byAttribute: Map<string, Entity[]>;
@@ -31,6 +38,8 @@ export class PartIndex {
   readonly #forAll: Entity[] = [];
   readonly #forId = new Map<string, Entity[]>();
   readonly #forAttribute = new Map<string, Entity[]>();
+  /** Configs of the services that some policies join, by the ids of those policies. */
+  readonly #joinedConfigs = new Map<string, ReadonlySet<Entity>>();
 
   /** @param entities by `keyOf` */
   constructor(entities: ReadonlyMap<string, Entity>) {
@@ -60,6 +69,27 @@ export class PartIndex {
         for (const entity of this.#selected(policy, side)) found.add(entity);
     }
     return found;
+  }
+
+  /** The configs of a part with their types, each once: those of its services, then the router's own. No group is empty. */
+  configGroups({ self, policies }: PartOfRouter): readonly ConfigGroup[] {
+    const key = `${policies.map(({ id }) => id).join(' ')}/`;
+    const joined =
+      this.#joinedConfigs.get(key) ?? this.#configsOf(policies.flatMap((each) => this.#selected(each, 'serviceRoles')));
+    this.#joinedConfigs.set(key, joined);
+    const own = new Set([...this.#configsOf([self])].filter((entity) => !joined.has(entity)));
+    const groups = [
+      { key, entities: joined },
+      { key: `${key}${configIdsOf(self).join(' ')}`, entities: own },
+    ];
+    return groups.filter(({ entities }) => entities.size > 0);
+  }
+
+  #configsOf(holders: readonly Entity[]): ReadonlySet<Entity> {
+    const named = (kind: string, ids: readonly string[]): readonly Entity[] =>
+      ids.flatMap((id) => this.#entities.get(keyOf({ kind, id })) ?? []);
+    const configs = named('config', holders.flatMap(configIdsOf));
+    return new Set([...configs, ...named('configType', configs.map(typeOfConfig))]);
   }
 
   #selected(policy: Entity, side: PolicySide): readonly Entity[] {

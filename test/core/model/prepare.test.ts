@@ -94,6 +94,6 @@ test('a prepared command comes out of the log as it went in', (t) => {
 
 test('every kind has defaults for all that a policy or a router reads, and a plural of its own', (t) => {
   t.is(new Set(kinds.map(({ plural }) => plural)).size, kinds.length);
-  for (const kind of kinds.filter(({ kind: name }) => name !== 'policy'))
+  for (const kind of kinds.filter(({ kind: name }) => ['router', 'service', 'identity'].includes(name)))
     t.deepEqual(kind.parseSpec({})['roleAttributes'], []);
 });

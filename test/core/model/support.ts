@@ -8,6 +8,7 @@ import {
   type Command,
   encodeCommand,
   encodeCommandAsJson,
+  isAboutConfigs,
   type ModelStore,
   type Outcome,
   prepareCreate,
@@ -39,7 +40,8 @@ export function begun(store: ModelStore, voters: readonly string[] = ['a']): Mod
 }
 
 export function normal(index: number, command: Command, term = 1): Entry {
-  const hasOptions = 'requestId' in command && (command.partOf !== undefined || 'createdAt' in command);
+  const hasOptions =
+    'requestId' in command && (command.partOf !== undefined || 'createdAt' in command || isAboutConfigs(command));
   return { type: 'normal', term, index, data: hasOptions ? encodeCommandAsJson(command) : encodeCommand(command) };
 }
 

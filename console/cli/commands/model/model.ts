@@ -23,15 +23,14 @@ import { withSession } from '../session.js';
 
 export type Written = ApiResult<'model.create'>;
 
-export const kinds = ['router', 'service', 'identity', 'policy'] as const;
+export const kinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'] as const;
 /** A kind as operators type it: `svc`, `services`, `Service`. */
 const typedKind = z
   .string()
   .transform((typed) => {
-    const word = typed.toLowerCase();
-    return (
-      kinds.find((kind) => [kind, `${kind}s`, kind.replace(/y$/, 'ies')].includes(word)) ?? shortKinds[word] ?? typed
-    );
+    const word = typed.toLowerCase().replaceAll('-', '');
+    const formsOf = (kind: string) => [kind, `${kind}s`, kind.replace(/y$/, 'ies')];
+    return kinds.find((kind) => formsOf(kind.toLowerCase()).includes(word)) ?? shortKinds[word] ?? typed;
   })
   .pipe(entityKindSchema);
 const shortKinds: Readonly<Record<string, string>> = { svc: 'service', id: 'identity', pol: 'policy', rtr: 'router' };
@@ -40,7 +39,7 @@ export const kindArgument = argument({
   placeholder: 'KIND',
   required: true,
   choices: kinds,
-  describe: 'Kind of entity: router, service, identity or policy',
+  describe: 'Kind of entity: router, service, identity, policy, config or configType',
   schema: typedKind,
 });
 export const refArgument = argument({
@@ -59,7 +58,7 @@ const staleSetting = setting({
 
 export const modelGroup = defineGroup({
   path: ['model'],
-  summary: 'Read and change the model: routers, services, identities, policies',
+  summary: 'Read and change the model: routers, services, identities, policies, configs',
   examples: [
     { comment: 'Count the entities of each kind', line: 'quorate model list' },
     { comment: 'Add a service', line: 'quorate model create service --name web --set terminatorStrategy=weighted' },
@@ -73,7 +72,7 @@ export const modelListCommand = defineCommand({
     kind: argument({
       placeholder: 'KIND',
       choices: kinds,
-      describe: 'Kind of entity: router, service, identity or policy',
+      describe: 'Kind of entity: router, service, identity, policy, config or configType',
       schema: typedKind.optional(),
     }),
   },

@@ -1,0 +1,18 @@
+/** The refusal of a schema or of data, in the same words on the leader and in the command line's own check. */
+import { QuorateError } from '../errors.js';
+import { shellWord } from '../text/shell-word.js';
+import type { SchemaProblem } from './json-schema.js';
+
+export function invalidSchema({ field, message }: SchemaProblem): QuorateError {
+  return new QuorateError('invalid-entity', `configType: ${field}: ${message}`, {
+    details: { kind: 'configType', field },
+  });
+}
+
+export function invalidData(type: string, { field, message, rule }: SchemaProblem): QuorateError {
+  const source = rule === undefined ? `type ${type}` : `rule \`${rule}\` of ${type}`;
+  return new QuorateError('invalid-entity', `config: ${field}: ${message} (${source})`, {
+    remedy: `Correct the named field. To see the schema: quorate model get configType ${shellWord(type)}`,
+    details: { kind: 'config', field, rule },
+  });
+}

@@ -1,0 +1,66 @@
+/** Typed configuration: a `config` holds data that fits the JSON Schema of its `configType`. */
+import * as z from 'zod';
+import { type Entity, entityIdSchema } from '../schemas/model.js';
+import { document } from './document.js';
+import { defineKind, distinct, type EntityReference, type Spec } from './kind.js';
+
+export const configTypeKind = defineKind({
+  kind: 'configType',
+  plural: 'configTypes',
+  summary: 'A JSON Schema for configs. Its id is its name, and neither name nor schema can be changed.',
+  fields: { schema: document },
+  fixed: ['name', 'schema'],
+});
+
+export const configKind = defineKind({
+  kind: 'config',
+  plural: 'configs',
+  summary: 'Settings for the routers and services that refer to it, which fit the schema of its type.',
+  fields: { type: entityIdSchema, data: document.default({}) },
+  fixed: ['type'],
+  references: ({ type }) => [{ kind: 'configType', id: type }],
+});
+
+const configsMax = 32;
+
+/** Ids of the configs of a router or service. Without a default, so that entities without configs stay as they were. */
+export const configs = z
+  .array(entityIdSchema)
+  .max(configsMax, `has more than ${configsMax} configs`)
+  .refine(distinct, { error: 'names a config twice' })
+  .optional();
+
+const noIds: readonly string[] = [];
+
+/** The ids in the field `configs`. */
+export function configIdsOf({ spec }: { readonly spec: Spec }): readonly string[] {
+  const ids = spec['configs'];
+  return Array.isArray(ids) ? ids : noIds;
+}
+
+export function configReferences(spec: Spec): readonly EntityReference[] {
+  return configIdsOf({ spec }).map((id) => ({ kind: 'config', id }));
+}
+
+/** The name of a config's type, which is also the id of that type. */
+export function typeOfConfig({ spec }: { readonly spec: Spec }): string {
+  return String(spec['type']);
+}
+
+/** Whether an entity, or a patch with this spec, needs the feature `typed-config`. */
+export function usesConfigs(kind: string, spec: Spec | undefined): boolean {
+  return kind === 'config' || kind === 'configType' || spec?.['configs'] !== undefined;
+}
+
+/** The config of this type that a router or service refers to. */
+export function configOf(
+  model: { get(kind: string, id: string): Entity | undefined },
+  holder: Entity | undefined,
+  type: string,
+): Entity | undefined {
+  for (const id of holder === undefined ? noIds : configIdsOf(holder)) {
+    const config = model.get('config', id);
+    if (config !== undefined && typeOfConfig(config) === type) return config;
+  }
+  return undefined;
+}

@@ -1,0 +1,66 @@
+/** The rules for a field that holds nested JSON: the data of a config, and the schema of its type. */
+import * as z from 'zod';
+import { formatCount } from '../text/words.js';
+
+/** Size of a document as compact JSON. */
+export const documentBytesMax = 64 * 1024;
+/** Levels of maps and lists, the document itself included. */
+export const documentDepthMax = 32;
+
+export type JsonMap = Readonly<Record<string, unknown>>;
+
+interface Problem {
+  readonly path: readonly string[];
+  readonly message: string;
+}
+
+/** A map that every language reads and hashes alike (I-JSON, RFC 7493). */
+export const document = z
+  .unknown()
+  .superRefine((value, context) => {
+    const problem = problemOfDocument(value);
+    if (problem !== null) context.addIssue({ code: 'custom', path: [...problem.path], message: problem.message });
+  })
+  .meta({ type: 'object' });
+
+export function isJsonMap(value: unknown): value is JsonMap {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function problemOfDocument(value: unknown): Problem | null {
+  if (!isJsonMap(value))
+    return { path: [], message: value === undefined ? 'is missing' : 'must be a map of keys and values' };
+  const problem = problemWithin(value, []);
+  if (problem !== null) return problem;
+  const bytes = Buffer.byteLength(JSON.stringify(value));
+  if (bytes <= documentBytesMax) return null;
+  return {
+    path: [],
+    message: `has ${formatCount(bytes)} bytes as JSON; the limit is ${formatCount(documentBytesMax)}`,
+  };
+}
+
+/** `path` is a stack that is shared by all calls, and left as it is when a problem is found. */
+function problemWithin(value: unknown, path: string[]): Problem | null {
+  if (typeof value === 'string') return value.isWellFormed() ? null : { path, message: 'contains a damaged character' };
+  if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER))
+    return { path, message: 'is too large a number to be kept exactly; write it as text' };
+  if (typeof value !== 'object' || value === null) return null;
+  if (path.length === documentDepthMax)
+    return { path: path.slice(0, 1), message: `is nested more than ${documentDepthMax} levels deep` };
+  for (const [key, inner] of Object.entries(value)) {
+    // Many decoders treat the key `__proto__` in a special way.
+    if (key === '__proto__' || !key.isWellFormed())
+      return { path, message: 'has the key __proto__, or a key with a damaged character' };
+    path.push(shortened(key));
+    const problem = problemWithin(inner, path);
+    if (problem !== null) return problem;
+    path.pop();
+  }
+  return null;
+}
+
+/** A refusal quotes the sender's text, and has to fit into an answer. */
+export function shortened(text: string, lengthMax = 64): string {
+  return text.length > lengthMax ? `${text.slice(0, lengthMax).toWellFormed()}…` : text;
+}

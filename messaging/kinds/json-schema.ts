@@ -1,0 +1,203 @@
+/**
+ * Validates JSON Schemas, and data against them. Loading this module takes time and memory, so it is imported only where a config
+ * is checked, and never by the library.
+ *
+ * A schema cannot stall its user: patterns are matched in linear time (RE2), nothing is fetched, and each check has a time limit,
+ * because references and `anyOf` can multiply the work in ways that no limit on size prevents.
+ */
+import { createContext, Script } from 'node:vm';
+import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
+import { Ajv2019 } from 'ajv/dist/2019.js';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import { RE2JS } from 're2js';
+import * as z from 'zod';
+import { isJsonMap, type JsonMap, shortened } from './document.js';
+
+/** `field` is a path such as `data.listen`; `rule` is the keyword of JSON Schema. */
+export interface SchemaProblem {
+  readonly field: string;
+  readonly message: string;
+  readonly rule?: string;
+}
+
+const patternLengthMax = 1_024;
+const checkMsMax = 2_000;
+const compiledMax = 64;
+
+const draft7 = 'json-schema.org/draft-07/schema';
+const dialects = new Map<string, new (options: Options) => Ajv>([
+  [draft7, Ajv],
+  ['json-schema.org/draft/2019-09/schema', Ajv2019],
+  ['json-schema.org/draft/2020-12/schema', Ajv2020],
+]);
+
+const formatSchemas = {
+  ipv4: z.ipv4(),
+  ipv6: z.ipv6(),
+  hostname: z.hostname(),
+  uri: z.url(),
+  email: z.email(),
+  uuid: z.guid(),
+  date: z.iso.date(),
+  'date-time': z.iso.datetime({ offset: true }),
+};
+const formats = Object.fromEntries(
+  Object.entries(formatSchemas).map(([name, schema]) => [name, (text: string) => schema.safeParse(text).success]),
+);
+
+export class SchemaChecker {
+  readonly #msMax: number;
+  /** By the schema's JSON, the oldest first. */
+  readonly #compiled = new Map<string, ValidateFunction>();
+  /** Validators of the schemas themselves, by dialect. */
+  readonly #metas = new Map<string, Ajv>();
+
+  constructor(msMax = checkMsMax) {
+    this.#msMax = msMax;
+  }
+
+  /** Null if configs can be validated with this schema. */
+  checkSchema(schema: JsonMap): SchemaProblem | null {
+    const dialect = dialectOf(schema);
+    const Dialect = dialects.get(dialect);
+    if (Dialect === undefined)
+      return { field: 'schema.$schema', message: 'must name JSON Schema draft-07, 2019-09 or 2020-12' };
+    const meta = this.#metas.get(dialect) ?? new Dialect({ logger: false, ownProperties: true });
+    this.#metas.set(dialect, meta);
+    if (meta.validateSchema(withoutDialect(schema)) !== true) return problemOf('schema', meta.errors?.[0]);
+    // Checking an empty map finds references that go round in a circle.
+    return this.#bounded('schema', () => {
+      this.#validatorOf(schema)({});
+      return null;
+    });
+  }
+
+  /** Null if the data fits. The schema has passed {@link checkSchema}. */
+  checkData(schema: JsonMap, data: unknown): SchemaProblem | null {
+    return this.#bounded('data', () => {
+      const validate = this.#validatorOf(schema);
+      // The errors of the alternatives come before that of their `anyOf`, and none of them alone is the cause.
+      return validate(data) ? null : problemOf('data', validate.errors?.at(-1));
+    });
+  }
+
+  #validatorOf(schema: JsonMap): ValidateFunction {
+    const key = JSON.stringify(schema);
+    const known = this.#compiled.get(key);
+    if (known !== undefined) return known;
+    const made = compile(schema);
+    if (this.#compiled.size === compiledMax) this.#compiled.delete(this.#compiled.keys().next().value ?? '');
+    this.#compiled.set(key, made);
+    return made;
+  }
+
+  #bounded(field: string, work: () => SchemaProblem | null): SchemaProblem | null {
+    try {
+      workplace['work'] = work;
+      return callWork.runInContext(workplace, { timeout: this.#msMax });
+    } catch (error) {
+      return { field, message: shortened(failureText(error, this.#msMax), 300) };
+    }
+  }
+}
+
+/** Node can interrupt only code that it runs as a script. */
+const callWork = new Script('work()');
+const workplace = createContext({});
+
+function failureText(error: unknown, msMax: number): string {
+  const { code, missingRef, message } = isJsonMap(error) ? error : ({} as JsonMap);
+  if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
+    return `takes more than ${msMax} ms to check; use a schema with fewer alternatives and references`;
+  if (error instanceof RangeError) return 'cannot be checked: references of the schema go round in a circle';
+  if (typeof missingRef === 'string')
+    return `the $ref ${missingRef} is not within the schema, and other documents are never fetched`;
+  return String(message ?? error);
+}
+
+function dialectOf({ $schema = draft7 }: JsonMap): string {
+  return String($schema).replace(/^https?:\/\/|#$/g, '');
+}
+
+function withoutDialect({ $schema: _dialect, ...schema }: JsonMap): JsonMap {
+  return schema;
+}
+
+/** Each schema gets a compiler of its own, so that it cannot see the `$id` of another. */
+function compile(schema: JsonMap): ValidateFunction {
+  const Dialect = dialects.get(dialectOf(schema)) ?? Ajv;
+  const ajv = new Dialect({
+    meta: false,
+    validateSchema: false,
+    ownProperties: true,
+    inlineRefs: false,
+    // 0.07 is a multiple of 0.01, although their quotient is not whole in binary.
+    multipleOfPrecision: 9,
+    formats: Object.assign(formatsNamedIn(schema), formats),
+    strict: false,
+    strictSchema: 'log',
+    allowMatchingProperties: true,
+    logger: { log: () => undefined, warn: refuseUnknownKeyword, error: () => undefined },
+    code: { regExp: Object.assign(linearPattern, { code: 'linearPattern' }) },
+  });
+  // An asynchronous validator returns a promise, which would count as success.
+  ajv.removeKeyword('$async');
+  if (schema['$async'] !== undefined) throw new Error('$async is not a keyword of JSON Schema');
+  return ajv.compile(withoutDialect(schema));
+}
+
+/** An unknown format is only an annotation, as the specification says. The compiler has to be told so for each. */
+function formatsNamedIn(schema: JsonMap): Record<string, true> {
+  const named = JSON.stringify(schema).matchAll(/"format":("(?:[^"\\]|\\.)*")/g);
+  return Object.fromEntries([...named].map(([, name = '']) => [JSON.parse(name), true]));
+}
+
+/** A misspelt keyword would silently check nothing. */
+function refuseUnknownKeyword(warning: unknown): void {
+  const keyword = /unknown keyword: "(.*)"/s.exec(String(warning))?.[1];
+  if (keyword !== undefined && !keyword.startsWith('x-'))
+    throw new Error(`${keyword} is not a keyword of this draft of JSON Schema; begin a keyword of your own with x-`);
+}
+
+function linearPattern(pattern: string): { test(text: string): boolean; toString(): string } {
+  if (pattern.length > patternLengthMax) throw new Error(`a pattern has more than ${patternLengthMax} characters`);
+  try {
+    const compiled = RE2JS.compile(RE2JS.translateRegExp(pattern));
+    // The compiler tells patterns apart by their text.
+    return { test: (text) => compiled.test(text), toString: () => pattern };
+  } catch (cause) {
+    throw new Error(
+      `the pattern ${shortened(pattern)} is not valid in the syntax of RE2, which has no lookaround and no backreferences`,
+      { cause },
+    );
+  }
+}
+
+function problemOf(root: string, error: ErrorObject | undefined): SchemaProblem {
+  if (error === undefined) return { field: root, message: 'is not valid' };
+  const { instancePath, keyword: rule, params, message = 'is not valid' } = error;
+  const path = instancePath.split('/').map((key) => key.replaceAll('~1', '/').replaceAll('~0', '~'));
+  const at = (...keys: readonly string[]): string =>
+    [root, ...path.slice(1), ...keys].map((key) => shortened(key)).join('.');
+  switch (rule) {
+    case 'required':
+      return { field: at(params['missingProperty']), message: 'is missing', rule };
+    case 'additionalProperties':
+    case 'unevaluatedProperties':
+      return {
+        field: at(params['additionalProperty'] ?? params['unevaluatedProperty']),
+        message: 'is not a known field',
+        rule,
+      };
+    case 'enum':
+      return {
+        field: at(),
+        message: `must be one of ${shortened(JSON.stringify(params['allowedValues']), 200)}`,
+        rule,
+      };
+    case 'const':
+      return { field: at(), message: `must be ${shortened(JSON.stringify(params['allowedValue']), 200)}`, rule };
+    default:
+      return { field: at(), message: shortened(message, 200), rule };
+  }
+}

@@ -1,0 +1,37 @@
+/** Routers from before configs hold and hash them differently, and must not count as differing for that. */
+import { createHash } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { byKindAndId } from '../../../messaging/entity-hash.js';
+import { featureGates } from '../../../messaging/feature-gates.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import { serviceLimits as limits } from './limits.js';
+
+/** A router that agreed on its version with an older controller may know configs nevertheless, so both hashes are accepted. */
+export function mayPredateConfigs({ protocolVersion }: Pick<RouterView, 'protocolVersion'>): boolean {
+  return (protocolVersion ?? 0) < featureGates['typed-config'].since;
+}
+
+/**
+ * The hash as earlier manuals defined it for Python. It departs from RFC 8785 only within configs: `json.dumps` writes 0.00001 as
+ * `1e-05`, and sorts keys by code point. Empty for a model without configs.
+ */
+export async function pythonHashOf(entities: readonly Entity[]): Promise<string> {
+  if (!entities.some(({ kind }) => kind === 'configType')) return '';
+  const hash = createHash('sha256');
+  for (const [place, entity] of entities.toSorted(byKindAndId).entries()) {
+    hash.update(`entity/${entity.kind}/${entity.id}\n${pythonJson(entity)}\n`);
+    if (place % limits.sliceEntities === 0) await nextTurn();
+  }
+  return hash.digest('hex');
+}
+
+function pythonJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(pythonJson).join(',')}]`;
+  if (typeof value === 'object' && value !== null) {
+    const fields = Object.entries(value).sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+    return `{${fields.map(([key, each]) => `${JSON.stringify(key)}:${pythonJson(each)}`).join(',')}}`;
+  }
+  const isSmall = typeof value === 'number' && value !== 0 && Math.abs(value) < 1e-4;
+  return isSmall ? value.toExponential().replace(/e-(\d)$/, 'e-0$1') : JSON.stringify(value);
+}

@@ -1,0 +1,102 @@
+/** Configs in the state machine, and the leader's check before it. */
+import test from 'ava';
+import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import {
+  decodeCommand,
+  type EntityCommand,
+  encodeCommandAsJson,
+  prepareCreate,
+  prepareUpdate,
+} from '../../../node/model/index.js';
+import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
+import { planUndo } from '../../../node/server/api/undo.js';
+import { inShort, Model, refusal, stamp } from './support.js';
+
+const checks = new SchemaChecks();
+const port = (maximum: number) => ({ schema: { properties: { listen: { type: 'integer', maximum } } } });
+const draft = (kind: string, name: string, spec: object): EntityCommand =>
+  prepareCreate(entityDraftSchema.parse({ kind, name, spec }), stamp());
+const config = (name: string, listen: number, type = 'proxy.v1') => draft('config', name, { type, data: { listen } });
+const change = (id: string, spec: Record<string, unknown>) =>
+  prepareUpdate({ kind: 'config', id, patch: { spec } }, stamp());
+
+async function withConfigs() {
+  const model = new Model();
+  const write = async (command: EntityCommand) => model.apply(await checks.checked(model.store, command));
+  for (const name of ['proxy.v1', 'proxy.v2']) await write(draft('configType', name, port(65_535)));
+  for (const each of [config('a', 1), config('b', 2), config('c', 3, 'proxy.v2')]) await write(each);
+  return { model, write };
+}
+
+test('data that does not fit its type is refused with the path and the rule', async (t) => {
+  const { write } = await withConfigs();
+  const message = 'config: data.listen: must be <= 65535 (rule `maximum` of proxy.v1)';
+  await t.throwsAsync(write(config('d', 70_000)), { code: 'invalid-entity', message });
+  await t.throwsAsync(write(change('a', { data: { listen: 70_000 } })), { message });
+  t.is(inShort(await write(change('a', { data: { listen: 80 } }))), 'updated 2');
+  t.is(inShort(await write(config('d', 1, 'none.v1'))), 'refused reference-missing');
+  await t.throwsAsync(write(draft('configType', 'bad', { schema: { type: 'banana' } })), { message: /schema\.type/ });
+});
+
+test('a schema, the name of a type and the type of a config never change', async (t) => {
+  const { model } = await withConfigs();
+  t.is(inShort(model.update('configType', 'proxy.v1', { spec: port(1) })), 'refused invalid-entity');
+  t.is(inShort(model.update('configType', 'proxy.v1', { name: 'other' })), 'refused invalid-entity');
+  t.is(inShort(model.update('config', 'a', { spec: { type: 'proxy.v2' } })), 'refused invalid-entity');
+  t.is(inShort(model.update('configType', 'proxy.v1', { tags: { team: 'net' }, spec: port(65_535) })), 'updated 2');
+  t.is(inShort(model.update('config', 'a', { name: 'renamed' })), 'updated 2');
+  t.regex(refusal(() => model.create('configType', 'x.v1', port(1), { id: 'other' })).message, /id: must be the same/);
+});
+
+test('routers and services have one config of each type, and what is referred to stays', async (t) => {
+  const { model } = await withConfigs();
+  for (const kind of ['router', 'service']) {
+    t.is(inShort(model.create(kind, 'x', { configs: ['a', 'b'] })), 'refused invalid-entity');
+    t.is(inShort(model.create(kind, 'x', { configs: ['none'] })), 'refused reference-missing');
+    t.is(inShort(model.create(kind, 'x', { configs: ['a', 'c'] })), 'created 1');
+    t.is(inShort(model.update(kind, 'x', { spec: { configs: ['b', 'c', 'a'] } })), 'refused invalid-entity');
+    t.is(inShort(model.delete('config', 'c')), 'refused still-referenced');
+    t.is(inShort(model.update(kind, 'x', { spec: { configs: null } })), 'updated 2');
+  }
+  t.is(inShort(model.delete('configType', 'proxy.v2')), 'refused still-referenced');
+  t.is(inShort(model.delete('config', 'c')), 'deleted 1');
+  t.is(inShort(model.delete('configType', 'proxy.v2')), 'deleted 1');
+});
+
+test('data is never stored under a schema other than the one that the leader used', async (t) => {
+  const { model, write } = await withConfigs();
+  t.is(inShort(model.apply(config('unchecked', 1))), 'refused version-mismatch');
+  const underWay = await checks.checked(model.store, config('late', 443, 'proxy.v2'));
+  const deletion = stamp();
+  model.delete('config', 'c', deletion);
+  model.delete('configType', 'proxy.v2');
+  await write(draft('configType', 'proxy.v2', port(2)));
+  t.is(inShort(model.apply(underWay)), 'refused version-mismatch');
+  const { plan } = await planUndo(
+    model.store,
+    { change: deletion.requestId, only: true, overwrite: 0 },
+    stamp(),
+    checks,
+  );
+  t.regex(plan.obstacles[0]?.error.message ?? '', /data\.listen: must be <= 2/);
+});
+
+test('a member that does not know configs stops at their entries, and reads all others', (t) => {
+  for (const command of [config('a', 1), draft('router', 'r', { configs: [] })])
+    t.is(refusal(() => decodeCommand(encodeCommandAsJson(command), 5)).code, 'newer-command');
+  t.is(decodeCommand(encodeCommandAsJson(draft('router', 'r', {})), 4).type, 'create');
+});
+
+test('data is bounded, and is the same value in every language', (t) => {
+  const nested = (levels: number): object => (levels === 0 ? {} : { in: nested(levels - 1) });
+  const refused = (data: unknown) => refusal(() => draft('config', 'a', { type: 't', data })).message;
+  t.regex(refused({ text: 'é'.repeat(33_000) }), /66,011 bytes as JSON; the limit is 65,536/);
+  t.regex(refused(nested(32)), /data\.in: is nested more than 32 levels/);
+  t.regex(refused({ ids: [1, 2 ** 60] }), /data\.ids\.1: is too large a number/);
+  t.regex(refused({ a: '\ud800' }), /damaged character/);
+  t.regex(refused(JSON.parse('{"a":{"__proto__":1}}')), /data\.a: has the key __proto__/);
+  t.regex(refused([1]), /data: must be a map/);
+  t.regex(refusal(() => change('a', { data: { a: { b: Infinity } } })).message, /data\.a\.b: is too large/);
+  t.notThrows(() => draft('config', 'a', { type: 't', data: nested(31) }));
+  t.regex(refusal(() => draft('configType', 't', {})).message, /schema: is missing/);
+});

@@ -1,0 +1,52 @@
+import test from 'ava';
+import { canonicalJson } from '../../../messaging/entity-hash.js';
+import type { JsonMap } from '../../../messaging/kinds/document.js';
+import { SchemaChecker, type SchemaProblem } from '../../../messaging/kinds/json-schema.js';
+
+const checker = new SchemaChecker(30_000);
+const inWords = (problem: SchemaProblem | null): string =>
+  problem === null ? 'ok' : `${problem.field}: ${problem.message} [${problem.rule ?? ''}]`;
+const value = (schema: JsonMap, v: unknown): string => inWords(checker.checkData({ properties: { v: schema } }, { v }));
+
+test('a refusal of data names the path and the rule', (t) => {
+  t.is(value({ items: { required: ['to'] } }, [{ to: 1 }, {}]), 'data.v.1.to: is missing [required]');
+  t.is(value({ required: ['constructor'] }, {}), 'data.v.constructor: is missing [required]');
+  t.is(value({ additionalProperties: false }, { a: 1 }), 'data.v.a: is not a known field [additionalProperties]');
+  t.is(value({ enum: ['tcp', 'udp'] }, 'x'), 'data.v: must be one of ["tcp","udp"] [enum]');
+  t.is(value({ type: 'integer' }, '80'), 'data.v: must be integer [type]');
+  t.regex(value({ anyOf: [{ type: 'integer' }, { type: 'null' }] }, 'x'), /\[anyOf\]$/);
+  t.is(value({ oneOf: [{ format: 'ipv4' }, { format: 'ipv6' }] }, '10.0.0.1'), 'ok');
+  t.is(value({ format: 'unheard-of', multipleOf: 0.01 }, 0.07), 'ok');
+  t.regex(value({ allOf: [{ pattern: '^a' }, { pattern: 'b$' }] }, 'ac'), /"b\$" \[pattern\]/);
+});
+
+test('schemas of three drafts are taken, and a faulty one is refused with its cause', (t) => {
+  const check = (schema: JsonMap): string => inWords(checker.checkSchema(schema));
+  const tree = { definitions: { node: { items: { $ref: '#/definitions/node' } } }, $ref: '#/definitions/node' };
+  t.is(check(tree), 'ok');
+  t.is(check({ $schema: 'http://json-schema.org/draft-07/schema#', $id: 'urn:a:b', 'x-owner': 'net' }), 'ok');
+  t.is(check({ $schema: 'https://json-schema.org/draft/2019-09/schema', unevaluatedProperties: false }), 'ok');
+  t.is(check({ $schema: 'https://json-schema.org/draft/2020-12/schema', prefixItems: [{}] }), 'ok');
+  t.regex(check({ $schema: 'http://json-schema.org/draft-04/schema#' }), /must name JSON Schema/);
+  t.regex(check({ properties: { a: { maximun: 1 } } }), /maximun is not a keyword/);
+  t.regex(check({ required: 'a' }), /^schema\.required: must be array/);
+  t.regex(check({ $ref: 'urn:a:b' }), /not within the schema, and other documents are never fetched/);
+  t.regex(check({ $ref: '#' }), /go round in a circle/);
+  t.regex(check({ pattern: '(?=a)b' }), /syntax of RE2/);
+  t.regex(check({ pattern: 'a'.repeat(1_025) }), /more than 1024 characters/);
+  t.regex(check({ $async: true }), /not a keyword/);
+});
+
+test('neither a pattern nor references can stall the check', (t) => {
+  t.regex(value({ pattern: '^(a+)+$' }, `${'a'.repeat(20_000)}!`), /\[pattern\]$/);
+  const twice = (level: number) => ({ allOf: [0, 1].map(() => ({ $ref: `#/definitions/d${level + 1}` })) });
+  const levels = Array.from({ length: 61 }, (_, at) => [`d${at}`, at === 60 ? { type: 'object' } : twice(at)]);
+  const schema = { definitions: Object.fromEntries(levels), $ref: '#/definitions/d0' };
+  t.regex(inWords(new SchemaChecker(100).checkData(schema, {})), /takes more than 100 ms to check/);
+});
+
+test('hashed JSON has the canonical form of RFC 8785', (t) => {
+  const numbers = JSON.parse('[333333333.33333329,4.50,2e-3,1e-5,0.000000000000000000000000001,-0,1.0]');
+  t.is(canonicalJson(numbers), '[333333333.3333333,4.5,0.002,0.00001,1e-27,0,1]');
+  t.is(canonicalJson({ '\ufb33': 1, '😀': 2, 10: 3, 9: 4, '\r': 5 }), '{"\\r":5,"10":3,"9":4,"😀":2,"\ufb33":1}');
+});
