@@ -141,7 +141,10 @@ export const errorTable = {
     'Create that entity first, or correct the reference.',
   ),
   'invalid-entity': entry('A field of the entity is not valid.', 'Correct the named field.'),
-  'unknown-kind': entry('This kind of entity does not exist.', 'The kinds are router, service, identity and policy.'),
+  'unknown-kind': entry(
+    'This kind of entity does not exist.',
+    'The kinds are router, service, identity, policy, config and configType.',
+  ),
   // import and export
   'import-invalid': entry(
     'The file cannot be imported.',

@@ -50,6 +50,10 @@ export const featureGates = {
     since: 5,
     summary: 'Lets `quorate members join` add a blank controller under the id of a removed member.',
   },
+  'typed-config': {
+    since: 6,
+    summary: 'The model takes configs and config types, and routers and services refer to configs.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

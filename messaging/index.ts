@@ -11,6 +11,7 @@ export * from './history/incidents.js';
 export * from './history/kinds.js';
 export * from './history/read.js';
 export * from './identifiers.js';
+export { configOf } from './kinds/config.js';
 export * from './model-comparison.js';
 export {
   asRequestError,

@@ -75,6 +75,11 @@ export interface RouterClient {
   readonly phase: RouterPhase;
   /** A copy of the counters, which begin when the client is made. */
   readonly counters: RouterCounters;
+  /**
+   * The data of this router's config of a type, such as `proxy.v1`; with the id of a `service`, of that service's config.
+   * Undefined if there is none. The data is frozen and fits the type's schema; `Data` is the caller's description of that schema.
+   */
+  config<Data = Readonly<Record<string, unknown>>>(type: string, service?: string): Data | undefined;
   /** Returns a function that removes the handler. An error thrown by a handler is logged and counted. */
   on<Name extends keyof RouterEvents>(event: Name, handler: (value: RouterEvents[Name]) => void): () => void;
   /**

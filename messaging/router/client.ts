@@ -202,6 +202,11 @@ class NatsRouterClient implements RouterClient {
     return liveAt === null ? null : { liveAt, ageMs: Math.max(0, this.#clock.wallMs() - liveAt) };
   }
 
+  config<Data>(type: string, service?: string): Data | undefined {
+    const kind = service === undefined ? 'router' : 'service';
+    return this.#model.configData(kind, service ?? this.id, type) as Data | undefined;
+  }
+
   get endpoints(): EndpointList | null {
     return frozen(this.#state.endpoints);
   }

@@ -477,7 +477,7 @@ function ask(follow: Follow, sync: Sync, out: FollowEffects): Follow {
       want: {
         what: 'model',
         cursor: sync.pages?.cursor ?? null,
-        ...(follow.own === null ? {} : { scope: 'own' as const }),
+        ...(follow.own === null ? {} : { scope: 'own' as const, configs: true }),
         ...(sync.atLeast === null ? {} : { atLeast: sync.atLeast }),
         ...(held !== null && mayContinue(held, follow.target, sync) ? { from: held } : {}),
       },

@@ -152,6 +152,8 @@ export const syncRequestSchema = z.object({
       cursor: z.string().max(512).nullable(),
       /** `own`: only the part that this router needs, chosen by the controller. Default: the whole model. */
       scope: z.enum(['whole', 'own']).optional(),
+      /** With `own`: the part includes configs and their types. Older routers do not ask for them, and would not follow them. */
+      configs: z.boolean().optional(),
       /** For the first page: a model older than this position is of no use to the router. */
       atLeast: positionSchema.optional(),
       /**

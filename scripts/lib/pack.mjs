@@ -8,10 +8,10 @@ import { fail, root } from './say.mjs';
 const outdir = path.join(root, 'dist', 'packed');
 
 /** Worker threads are started by file name, from the folder of the bundle, so each needs its own. */
-const storage = path.join(root, 'dist', 'node', 'storage');
-const threads = readdirSync(storage, { recursive: true })
+const controller = path.join(root, 'dist', 'node');
+const threads = readdirSync(controller, { recursive: true })
   .filter((file) => file.endsWith('-thread.js'))
-  .map((file) => ({ in: path.join(storage, file), out: path.basename(file, '.js') }));
+  .map((file) => ({ in: path.join(controller, file), out: path.basename(file, '.js') }));
 
 rmSync(outdir, { recursive: true, force: true });
 const { metafile } = await build({

@@ -132,7 +132,7 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
   }
 
   const gates = new GateCache(storage.model);
-  const writes = new EntityWrites(gates);
+  const writes = new EntityWrites(gates, storage.model);
 
   /** A change from before the present timeline is part of the model with which the timeline began. */
   function resultOf({ entity, index }: ChangeRow): ApiResult<'model.create'> {
@@ -140,10 +140,10 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     return { entity, position: { ...present, index: Math.max(index, journalStart) } };
   }
 
-  async function write(command: EntityCommand): Promise<ApiResult<'model.create'>> {
+  async function write(command: EntityCommand, isChecked = false): Promise<ApiResult<'model.create'>> {
     // The model would refuse the change too, but that would cost an entry of the log.
     if (storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
-    const outcome = outcomeOf(await writes.propose(replica(), command));
+    const outcome = outcomeOf(await writes.propose(replica(), command, isChecked));
     if (outcome.type !== 'changed') throw refusalOf(outcome);
     return resultOf(outcome.change);
   }
@@ -235,13 +235,14 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     },
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
-      return (await planUndo(storage.model, params, stamp(context))).plan;
+      return (await planUndo(storage.model, params, stamp(context), writes.schemas)).plan;
     },
     'model.undo': (params, context) =>
       // The command line derives `overwrite` from the position of the model, so it differs when the command is repeated.
       repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
         await readBarrier(replica());
-        return runUndo(await planUndo(storage.model, params, stamp(context)), write);
+        const undo = await planUndo(storage.model, params, stamp(context), writes.schemas);
+        return runUndo(undo, (command) => write(command, true));
       }),
 
     'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),

@@ -154,7 +154,7 @@ export class RouterAnswers {
     this.#waiting += 1;
     try {
       const own = want.scope === 'own' ? router : undefined;
-      const page = await this.#model.page(want.cursor, { own, atLeast: want.atLeast });
+      const page = await this.#model.page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast });
       this.#options.counters.pages += 1;
       return page;
     } finally {

@@ -1,7 +1,7 @@
 /**
  * Tells whether a router's report matches one copy of the model. Routers that the same policies select share everything but their
- * own entity, so the shared entities are found and summed once, and each further router costs constant time. Only routers that
- * report `entitiesSha256` need their whole part hashed.
+ * own entity and configs, so the shared entities are found and summed once. Only routers that report `entitiesSha256` need their
+ * whole part hashed.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { byKindAndId, EntityHash, hashedText } from '../../../messaging/entity-hash.js';
@@ -9,6 +9,7 @@ import { formatSum, termOf } from '../../../messaging/entity-sum.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
 import { serviceLimits as limits } from './limits.js';
+import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 import { PartIndex } from './part-index.js';
 
 /** A router's answer to the question what it holds. */
@@ -25,7 +26,7 @@ class Shared {
     this.#entities = [...entities];
   }
 
-  async sumWith(own: Entity | null): Promise<string> {
+  async sumWith(own: readonly Entity[]): Promise<string> {
     if (this.#sum === undefined) {
       let sum = 0n;
       await inSlices(this.#entities, (entity) => {
@@ -33,26 +34,33 @@ class Shared {
       });
       this.#sum = sum;
     }
-    return formatSum(own === null ? this.#sum : this.#sum + cachedTerm(own));
+    return formatSum(own.reduce((sum, entity) => sum + cachedTerm(entity), this.#sum));
   }
 
-  async sha256With(own: Entity | null): Promise<string> {
-    if (own === null && this.#sha256 !== undefined) return this.#sha256;
+  async sha256With(own: readonly Entity[]): Promise<string> {
+    if (own.length === 0 && this.#sha256 !== undefined) return this.#sha256;
     this.#sorted ??= this.#entities.toSorted(byKindAndId);
     const hash = new EntityHash();
     // The text of a whole model is needed only once, and keeping it would double the memory of the copy.
-    const textOf = own === null ? hashedText : cachedText;
-    await inSlices(own === null ? this.#sorted : inserted(this.#sorted, own), (entity) => hash.addText(textOf(entity)));
+    const textOf = own.length === 0 ? hashedText : cachedText;
+    // Sorting a list that is nearly in order takes linear time.
+    await inSlices([...this.#sorted, ...own].sort(byKindAndId), (entity) => hash.addText(textOf(entity)));
     const digest = hash.digest();
-    if (own === null) this.#sha256 = digest;
+    if (own.length === 0) this.#sha256 = digest;
     return digest;
   }
+}
+
+interface Expected {
+  readonly shared: Shared;
+  readonly own: readonly Entity[];
 }
 
 export class ExpectedContents {
   readonly #entities: ReadonlyMap<string, Entity>;
   #index: PartIndex | undefined;
   #whole: Shared | undefined;
+  #pythonHash: Promise<string> | undefined;
   /** By the ids of the policies. */
   readonly #parts = new Map<string, Shared>();
 
@@ -61,32 +69,41 @@ export class ExpectedContents {
     this.#entities = entities;
   }
 
-  async matches(router: Pick<RouterView, 'id' | 'scope'>, report: ContentsReport): Promise<boolean> {
-    const { shared, own } = router.scope === 'own' ? this.#partOf(router.id) : this.#wholeModel();
-    return 'entitiesSum' in report
-      ? report.entitiesSum === (await shared.sumWith(own))
-      : report.entitiesSha256 === (await shared.sha256With(own));
+  async matches(
+    router: Pick<RouterView, 'id' | 'scope' | 'protocolVersion'>,
+    report: ContentsReport,
+  ): Promise<boolean> {
+    const isOwn = router.scope === 'own';
+    if (await isReported(isOwn ? this.#partOf(router.id, true) : this.#wholeModel(), report)) return true;
+    if (!mayPredateConfigs(router)) return false;
+    if (isOwn) return isReported(this.#partOf(router.id, false), report);
+    if ('entitiesSum' in report) return false;
+    this.#pythonHash ??= pythonHashOf([...this.#entities.values()]);
+    return report.entitiesSha256 === (await this.#pythonHash);
   }
 
-  #wholeModel(): { readonly shared: Shared; readonly own: null } {
+  #wholeModel(): Expected {
     this.#whole ??= new Shared(this.#entities.values());
-    return { shared: this.#whole, own: null };
+    return { shared: this.#whole, own: [] };
   }
 
-  #partOf(router: string): { readonly shared: Shared; readonly own: Entity | null } {
+  #partOf(router: string, withConfigs: boolean): Expected {
     this.#index ??= new PartIndex(this.#entities);
     const found = this.#index.find(router);
     const policies = found?.policies ?? [];
     const key = policies.map(({ id }) => id).join(' ');
     const shared = this.#parts.get(key) ?? new Shared(this.#index.joinedBy(policies));
     this.#parts.set(key, shared);
-    return { shared, own: found?.self ?? null };
+    if (found === null) return { shared, own: [] };
+    const configs = withConfigs ? this.#index.configGroups(found).flatMap(({ entities }) => [...entities]) : [];
+    return { shared, own: [found.self, ...configs] };
   }
 }
 
-function inserted(sorted: readonly Entity[], entity: Entity): readonly Entity[] {
-  const next = sorted.findIndex((each) => byKindAndId(entity, each) < 0);
-  return sorted.toSpliced(next < 0 ? sorted.length : next, 0, entity);
+async function isReported({ shared, own }: Expected, report: ContentsReport): Promise<boolean> {
+  return 'entitiesSum' in report
+    ? report.entitiesSum === (await shared.sumWith(own))
+    : report.entitiesSha256 === (await shared.sha256With(own));
 }
 
 /** Lets other work have its turn between slices. */

@@ -26,6 +26,8 @@ export interface SharedModelOptions {
 export interface Wanted {
   /** The router's id, if it wants only its own part. */
   readonly own?: string;
+  /** Whether that part includes configs. */
+  readonly configs?: boolean;
   /** The earliest position that the router can use. */
   readonly atLeast?: Position;
 }
@@ -82,7 +84,7 @@ export class SharedModel {
       const model = this.#reusable(wanted) ?? (await this.#buildFor(wanted));
       return wanted.own === undefined
         ? this.#page(model, this.#whole(model), 0, null)
-        : this.#firstOfPart(model, wanted.own);
+        : this.#firstOfPart(model, wanted.own, wanted.configs === true);
     }
     const [id, number, part] = cursor.split('/');
     const model = this.#kept.find((each) => each.id === id);
@@ -106,7 +108,7 @@ export class SharedModel {
     return model.whole;
   }
 
-  #firstOfPart(model: BuiltModel, router: string): Promise<Uint8Array> {
+  #firstOfPart(model: BuiltModel, router: string, withConfigs: boolean): Promise<Uint8Array> {
     const { index } = copyOf(model);
     const found = index.find(router);
     const policies = found?.policies ?? [];
@@ -116,6 +118,15 @@ export class SharedModel {
       this.#partsBuilt += 1;
       pages = { number: model.parts.size, bodies: this.#encode(index.joinedBy(policies)) };
       model.parts.set(key, pages);
+    }
+    // Configs get pages in front of the shared ones, so that a config for each router does not end the sharing.
+    for (const group of withConfigs && found !== null ? index.configGroups(found) : []) {
+      const rest: Pages = pages;
+      pages = model.parts.get(group.key) ?? {
+        number: model.parts.size,
+        bodies: Promise.all([this.#encode(group.entities), rest.bodies]).then((both) => both.flat()),
+      };
+      model.parts.set(group.key, pages);
     }
     return this.#page(model, pages, 0, found?.self ?? null);
   }

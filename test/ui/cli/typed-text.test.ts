@@ -9,7 +9,7 @@ import { toJson, toYaml } from '../../../console/presentation/serialize.js';
 import { parseYaml } from '../../../console/typed-yaml.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { kinds } from '../../../messaging/kinds/index.js';
-import { specFields } from '../../../messaging/schemas/model.js';
+import { documentFields, specFields } from '../../../messaging/schemas/model.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 
 test('an entity in YAML or JSON', (t) => {
@@ -124,6 +124,10 @@ test('the table of fields says what the kinds want', (t) => {
   for (const { kind, fields } of kinds)
     t.deepEqual(
       specFields[kind],
-      Object.fromEntries(Object.entries(fields).map(([name, schema]) => [name, wanted(schema)])),
+      Object.fromEntries(
+        Object.entries(fields).flatMap(([name, schema]) =>
+          name === documentFields[kind] ? [] : [[name, wanted(schema)]],
+        ),
+      ),
     );
 });
