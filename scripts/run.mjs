@@ -11,6 +11,7 @@ const programs = {
     limits: { file: 'dist/test/bench/limits.js' },
     routers: { file: 'dist/test/bench/routers.js' },
     'fan-out': { file: 'dist/test/bench/fan-out.js' },
+    wait: { file: 'dist/test/bench/wait.js' },
     failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },
     import: { file: 'dist/test/bench/import.js' },
     restore: { file: 'dist/test/bench/restore.js' },

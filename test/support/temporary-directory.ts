@@ -1,11 +1,10 @@
 /** Temporary directories that are removed with the test file's process. */
-import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdtempSync } from 'node:fs';
 import path from 'node:path';
+import { temporaryDirectory } from '../../messaging/testing/temporary-directory.js';
 import { removeWithUs } from './children.js';
 
-let parent: string | undefined;
-let count = 0;
+export { temporaryDirectory };
 
 const memory = '/dev/shm';
 
@@ -14,19 +13,5 @@ export function memoryDirectory(label: string): string {
   if (!existsSync(memory)) return temporaryDirectory(label);
   const directory = mkdtempSync(path.join(memory, `quorate-test-${label}-`));
   removeWithUs(directory);
-  return directory;
-}
-
-/**
- * A new, empty directory with `label` in its name. All directories of a test file are in one parent, which is removed at the end.
- */
-export function temporaryDirectory(label = 'data'): string {
-  if (parent === undefined) {
-    parent = mkdtempSync(path.join(tmpdir(), 'quorate-test-'));
-    removeWithUs(parent);
-  }
-  count += 1;
-  const directory = path.join(parent, `${String(count).padStart(3, '0')}-${label}`);
-  mkdirSync(directory);
   return directory;
 }

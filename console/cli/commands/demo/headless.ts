@@ -5,6 +5,7 @@ import { glyphs } from '../../../theme.js';
 import type { Output } from '../../output/output.js';
 import { followCluster } from '../cluster/cluster-view.js';
 import { eventLine } from '../cluster/events.js';
+import { endOf } from './processes.js';
 import type { RunningDemo } from './running-demo.js';
 
 export interface HeadlessOptions extends RunningDemo {
@@ -22,9 +23,7 @@ export async function showHeadless(options: HeadlessOptions): Promise<void> {
     else out.print(eventLine(out, event));
   });
   for (const child of [options.nats.child, ...options.controllers.values(), ...options.routers.values()])
-    void child.ended.then(
-      () => signal.aborted || out.warn(`${child.name} ended ${child.endedHow()}; its log is ${child.logFile}`),
-    );
+    void endOf(child).then((sentence) => signal.aborted || out.warn(`${sentence}; its log is ${child.logFile}`));
   const follower = await followCluster(client, connection, cluster);
   while (!signal.aborted) {
     const { facts, health } = follower.view();

@@ -1,10 +1,12 @@
 /** `quorate demo`: runs a whole cluster on this machine until the command ends. */
+
+import { findNatsServer } from '../../../../messaging/testing/programs.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { packageRoot } from '../../../place.js';
 import { setting } from '../../config/common.js';
 import { integer, onOff, path, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
 import { consoleSettings } from '../console.js';
-import { findNatsServer } from './nats.js';
 import { DemoDirectory } from './record.js';
 import { runDemo, stopDemo } from './run.js';
 
@@ -92,7 +94,7 @@ export const demoCommand = defineCommand({
     if (screens && (!context.out.isTerminal || !context.out.io.stdin.isTTY)) {
       throw usageError('the screens need a terminal', 'Without one, use --headless.');
     }
-    const natsProgram = findNatsServer(context.env);
+    const natsProgram = findNatsServer(context.env, packageRoot);
     const directory = DemoDirectory.open(given.dataDirectory, given.keep, context.env);
     const signal = given.keep ? context.signal : context.out.whileRead(context.signal);
     await runDemo(

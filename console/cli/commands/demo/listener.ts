@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { type Child, whileRunning } from './processes.js';
+import { type Child, seeLog, whileRunning } from './processes.js';
 
 /** A controller that has not met the condition by now never will. */
 const waitMaxMs = 30_000;
@@ -39,7 +39,7 @@ export class StatusListener {
       look();
     });
     const late = sleep(waitMaxMs, undefined, { signal: done.signal }).then((): never => {
-      const remedy = `Its log, ${child.logFile}, ends with:\n${child.lastLines()}`;
+      const remedy = seeLog(child);
       throw new QuorateError('timeout', `${id} did not ${what} within ${waitMaxMs / 1000} s`, { remedy });
     });
     late.catch(() => undefined);

@@ -2,6 +2,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { EntityDraft } from '../../../../messaging/schemas/model.js';
+import { createWhenReady } from '../../../../messaging/testing/create-entities.js';
 
 const sites = ['berlin', 'lagos', 'osaka', 'quito', 'tromso'] as const;
 
@@ -46,7 +47,7 @@ export async function createModel(
 ): Promise<void> {
   for (const draft of drafts) {
     if (signal.aborted) return;
-    await client.request('model.create', draft, { signal }).catch(ignoreExisting);
+    await createWhenReady(client, draft, signal).catch(ignoreExisting);
   }
 }
 

@@ -33,7 +33,7 @@ export interface DemoOptions {
 const screensFirstMs = 300;
 
 export async function runDemo(context: CommandContext, options: DemoOptions): Promise<void> {
-  const { out, env, signal } = context;
+  const { out, signal } = context;
   // Aborted by a signal and when the console is closed, so that no further process is started.
   const leaving = new AbortController();
   signal.addEventListener('abort', () => leaving.abort(), { once: true });
@@ -50,7 +50,6 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
     routers: numbered('router', options.routers),
     standalone: options.standalone,
     keep: options.mode === 'keep',
-    env,
     signal: leaving.signal,
     say,
   };

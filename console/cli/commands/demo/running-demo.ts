@@ -1,11 +1,15 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import type { StatusListener } from './listener.js';
-import type { NatsServer } from './nats.js';
 import type { Child } from './processes.js';
 
+export interface DemoServer {
+  readonly url: string;
+  readonly child: Child;
+}
+
 export interface RunningDemo {
-  readonly nats: NatsServer;
+  readonly nats: DemoServer;
   readonly connection: NatsConnection;
   readonly client: ApiClient;
   readonly listener: StatusListener;

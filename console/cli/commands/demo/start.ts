@@ -5,13 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { startNatsServer } from '../../../../messaging/testing/nats.js';
 import { program } from '../../../place.js';
 import { plural } from '../../../presentation/format.js';
 import type { StatusListener } from './listener.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
-import { type NatsServer, startNatsServer } from './nats.js';
-import { type Child, startChild } from './processes.js';
+import { type Child, type ChildOptions, seeLog, startChild } from './processes.js';
 import type { DemoDirectory } from './record.js';
+import type { DemoServer } from './running-demo.js';
 
 export const demoCluster = 'demo';
 
@@ -23,24 +24,54 @@ export interface DemoPlan {
   /** Starts the first controller as standalone, and joins no others. */
   readonly standalone: boolean;
   readonly keep: boolean;
-  readonly env: NodeJS.ProcessEnv;
   /** After this is aborted, no further process is started. */
   readonly signal: AbortSignal;
   readonly say: (sentence: string) => void;
 }
 
-export async function startServer({ directory, natsProgram, keep, env }: DemoPlan): Promise<NatsServer> {
-  const nats = await startNatsServer({
-    program: natsProgram,
-    folder: directory.folder('nats'),
-    logFile: directory.logFile('nats-server'),
-    keep,
-    env: childEnvironment(env),
-    port: directory.natsUrl === null ? undefined : Number(new URL(directory.natsUrl).port),
-    onStart: (child) => directory.addPid(child.id, child.pid),
+/** Uses the port of the last start, so that addresses saved by clients stay valid; or another, if that one is taken. */
+export async function startServer(plan: DemoPlan): Promise<DemoServer> {
+  const { directory } = plan;
+  const port = directory.natsUrl === null ? undefined : Number(new URL(directory.natsUrl).port);
+  const nats = await startServerOn(plan, port).catch((error: unknown) => {
+    if (port === undefined || plan.signal.aborted) throw error;
+    return startServerOn(plan, undefined);
   });
   directory.setNats(nats.url, demoCluster);
   return nats;
+}
+
+async function startServerOn(plan: DemoPlan, port: number | undefined): Promise<DemoServer> {
+  const id = 'nats-server';
+  let child: Child | undefined;
+  const start = async (command: string, args: readonly string[]): Promise<Child> => {
+    child = await startRecorded(plan, { id, name: id, command, args });
+    return child;
+  };
+  const options = { program: plan.natsProgram, directory: plan.directory.folder(id), port, start };
+  const { url } = await startNatsServer(options).catch((error: unknown) => {
+    if (child === undefined) throw error;
+    throw new QuorateError('process-ended', 'nats-server did not start', { remedy: seeLog(child), cause: error });
+  });
+  if (child === undefined) throw new Error('a server that listens was started');
+  return { url, child };
+}
+
+async function startRecorded(
+  { directory, keep }: DemoPlan,
+  { id, name, command, args }: Pick<ChildOptions, 'id' | 'name' | 'command' | 'args'>,
+): Promise<Child> {
+  const child = await startChild({
+    id,
+    name,
+    command,
+    args,
+    keep,
+    folder: directory.folder(id),
+    logFile: directory.logFile(id),
+  });
+  directory.addPid(id, child.pid);
+  return child;
 }
 
 /** Starts all controllers, which begin one cluster by themselves. Resolves when one leads, or serves alone. */
@@ -64,34 +95,25 @@ export function isAlone(status: NodeStatus | undefined): boolean {
   return status?.state === 'standalone';
 }
 
-async function startQuorate(
-  plan: DemoPlan,
-  kind: 'node' | 'router',
-  id: string,
-  more: readonly string[],
-): Promise<Child> {
-  const { directory, keep, env } = plan;
-  const folder = directory.folder(id);
-  const settings = ['--config', directory.configFile, '--id', id, '--data-dir', folder];
-  const child = await startChild({
+function startQuorate(plan: DemoPlan, kind: 'node' | 'router', id: string, more: readonly string[]): Promise<Child> {
+  const { directory } = plan;
+  const args = [
+    program,
+    kind,
+    '--config',
+    directory.configFile,
+    '--id',
+    id,
+    '--data-dir',
+    directory.folder(id),
+    ...more,
+  ];
+  return startRecorded(plan, {
     id,
     name: `${kind === 'node' ? 'controller' : 'router'} ${id}`,
     command: process.execPath,
-    args: [program, kind, ...settings, ...(keep ? [] : ['--exit-with-parent']), ...more],
-    folder,
-    env: childEnvironment(env),
-    logFile: directory.logFile(id),
-    keep,
+    args,
   });
-  directory.addPid(id, child.pid);
-  return child;
-}
-
-/** Removes the user's own Quorate settings, which would misconfigure the demo's processes. */
-function childEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(
-    Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_') && name !== 'NATS_SERVER'),
-  );
 }
 
 /** The running processes and connections that `fill` needs. */

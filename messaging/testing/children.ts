@@ -1,0 +1,100 @@
+/**
+ * Ends processes and removes directories of a test, whether the test finishes, throws or is killed.
+ *
+ * Every child and every temporary directory of this process is registered here. After an orderly end, they are killed and removed
+ * on `exit`. For all other cases there is the watchdog: a small shell in its own session, which reads the same register from a
+ * pipe. When this process is gone the pipe closes, and the watchdog cleans up. (Linux has PDEATHSIG for this, but the end of a
+ * pipe works on every system.)
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { Socket } from 'node:net';
+
+// Input lines: "+ PID", "- PID", "d DIRECTORY". At the end of the input, the script kills the processes, waits a moment for the
+// kernel, and removes the directories.
+const watchdogScript = `
+trap '' INT TERM HUP
+pids=' '
+directories=''
+while read -r what value; do
+  case $what in
+    +) pids="$pids$value " ;;
+    -) case $pids in *" $value "*) pids="\${pids%% $value *} \${pids#* $value }" ;; esac ;;
+    d) directories="$directories$value
+" ;;
+  esac
+done
+for pid in $pids; do kill -9 "$pid" 2>/dev/null; done
+[ "$pids" = ' ' ] || sleep 0.2
+printf '%s' "$directories" | while read -r directory; do rm -rf "$directory"; done
+`;
+
+let watchdog: ChildProcess | undefined;
+const pids = new Set<number>();
+const directories = new Set<string>();
+
+function tellWatchdog(line: string): void {
+  if (watchdog === undefined) {
+    watchdog = spawn('sh', ['-c', watchdogScript], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+    watchdog.unref();
+    if (watchdog.stdin instanceof Socket) watchdog.stdin.unref();
+    watchdog.stdin?.on('error', () => {});
+    process.once('exit', endEverything);
+  }
+  watchdog.stdin?.write(`${line}\n`);
+}
+
+function endEverything(): void {
+  for (const pid of pids) killIfThere(pid);
+  for (const directory of directories) {
+    try {
+      rmSync(directory, { recursive: true, force: true });
+    } catch {
+      // A process may have written files while it was killed; the watchdog removes those.
+    }
+  }
+}
+
+function killIfThere(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch {
+    // The process has already ended.
+  }
+}
+
+/** Whether the process is still running. A zombie, which has ended and waits to be collected, is not. */
+export function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+  return !existsSync('/proc/self/stat') || !isZombie(pid);
+}
+
+function isZombie(pid: number): boolean {
+  try {
+    // Format: "PID (NAME) STATE …", where the name may contain anything.
+    return /^.*\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return true;
+  }
+}
+
+/** Kills this process, or with a negative id the whole process group, when the test's process ends. */
+export function endWithUs(pid: number): void {
+  pids.add(pid);
+  tellWatchdog(`+ ${pid}`);
+}
+
+/** Call this when the process has ended, because its id may be reused. */
+export function hasEnded(pid: number): void {
+  if (pids.delete(pid)) tellWatchdog(`- ${pid}`);
+}
+
+/** Removes the directory when the test's process ends. */
+export function removeWithUs(directory: string): void {
+  directories.add(directory);
+  tellWatchdog(`d ${directory}`);
+}

@@ -1,0 +1,141 @@
+/** What the test of a router can do to its cluster. `cluster-api.ts` describes each method. */
+import { createHash } from 'node:crypto';
+import { readFile, rm } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import type { ApiClient } from '../api-client.js';
+import { validate } from '../errors.js';
+import { identifierSchema } from '../identifiers.js';
+import { rolloutText } from '../rollout.js';
+import { uploadChunkBytesMax } from '../schemas/api.js';
+import type { EntityDraft } from '../schemas/model.js';
+import type { Rollout } from '../schemas/rollout.js';
+import type { Cluster, SettleOptions } from './cluster-api.js';
+import { agreeTimeoutMs, type ClusterProcesses } from './cluster-processes.js';
+import { createWhenReady } from './create-entities.js';
+import { eventually } from './wait.js';
+
+export class LocalCluster implements Cluster {
+  readonly name: string;
+  readonly servers: readonly string[];
+  readonly api: ApiClient;
+  readonly #processes: ClusterProcesses;
+  readonly #controllers: number;
+  readonly #directory: string;
+  readonly #routers = new Set<string>();
+  #firstSnapshot = '';
+  #closing: Promise<void> | null = null;
+
+  constructor(processes: ClusterProcesses, controllers: number, directory: string) {
+    this.#processes = processes;
+    this.#controllers = controllers;
+    this.#directory = directory;
+    this.name = processes.name;
+    this.servers = [processes.natsUrl];
+    this.api = processes.api;
+  }
+
+  async start(model: readonly EntityDraft[]): Promise<void> {
+    await this.#processes.bootstrap(this.#controllers);
+    for (const draft of model) await createWhenReady(this.api, draft);
+    this.#firstSnapshot = await this.snapshot();
+  }
+
+  routerOptions(id: string): ReturnType<Cluster['routerOptions']> {
+    validate(identifierSchema, id, 'invalid-config', 'the id of the router');
+    this.#routers.add(id);
+    return { cluster: this.name, id, servers: this.servers, dataDirectory: join(this.#directory, 'routers', id) };
+  }
+
+  async settled({ except = [], timeoutMs = agreeTimeoutMs }: SettleOptions = {}): Promise<Rollout> {
+    const awaited = [...this.#routers].filter((id) => !except.includes(id));
+    // A status is published once a second, so the last one may still name a leader that was killed.
+    await eventually(() => this.api.request('routers.rollout', { allRejections: true }), {
+      what: 'a leader',
+      timeoutMs,
+    });
+    if (!(await this.#isStandalone())) await this.#processes.settles(timeoutMs);
+    let missing = '';
+    return eventually(
+      async () => {
+        const online = await this.#onlineRouters();
+        const rollout = await this.api.request('routers.rollout', { allRejections: true, prompt: true });
+        const absent = awaited.filter((id) => !online.has(id));
+        missing = absent.length > 0 ? `not online: ${absent.join(', ')}` : rolloutText(rollout);
+        const excused = rollout.pending.filter((id) => except.includes(id)).length;
+        return absent.length === 0 && rollout.counts.pending === excused && rollout;
+      },
+      { what: 'the routers to reach the newest change', timeoutMs, show: () => missing },
+    );
+  }
+
+  async killLeader(): Promise<string> {
+    const { node } = await this.api.request('status.get', {}, { node: 'leader' });
+    await this.#processes.kill(node);
+    return node;
+  }
+
+  restart(id: string): Promise<void> {
+    return this.#processes.restart(id);
+  }
+
+  async stopNats(): Promise<void> {
+    await this.#processes.nats.kill();
+  }
+
+  startNats(): Promise<void> {
+    return this.#processes.nats.restart();
+  }
+
+  async snapshot(): Promise<string> {
+    return (await this.api.request('snapshot.create', {}, { node: 'leader' })).path;
+  }
+
+  async restore(file = this.#firstSnapshot): Promise<void> {
+    const bytes = await readFile(file);
+    const staged = { sha256: createHash('sha256').update(bytes).digest('hex'), sizeBytes: bytes.length };
+    const send = async (): Promise<boolean> => {
+      let { state, receivedBytes: offset } = await this.api.request('restore.stage', staged);
+      while (state === 'missing' || (state === 'receiving' && offset < bytes.length)) {
+        const chunk = { offset, data: bytes.subarray(offset, offset + uploadChunkBytesMax).toString('base64') };
+        ({ state, receivedBytes: offset } = await this.api.request('restore.stage', { ...staged, chunk }));
+      }
+      // The checks of the workflow say what is wrong with a file that failed.
+      return state === 'ready' || state === 'failed';
+    };
+    await eventually(send, { what: `the leader to read ${file}` });
+    await this.#processes.run({ workflow: 'restore', name: basename(file), ...staged });
+  }
+
+  async migrate(): Promise<void> {
+    await this.#processes.run({ workflow: 'migrate' });
+    for (let number = 2; number <= this.#controllers; number += 1) {
+      await this.#processes.startBlank(`n${number}`);
+      await this.#processes.join(`n${number}`);
+    }
+  }
+
+  logs(id: string): string {
+    return this.#processes.node(id).logs();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#processes
+      .end()
+      .then(() => rm(this.#directory, { recursive: true, force: true, maxRetries: 5 }));
+    return this.#closing;
+  }
+
+  async #isStandalone(): Promise<boolean> {
+    return (await this.api.request('status.get', {}, { node: 'leader' })).state === 'standalone';
+  }
+
+  async #onlineRouters(): Promise<ReadonlySet<string>> {
+    const online = new Set<string>();
+    for (let after: string | undefined, more = true; more; ) {
+      const page = await this.api.request('routers.list', { after });
+      for (const router of page.routers) if (router.online) online.add(router.id);
+      [after, more] = [page.routers.at(-1)?.id, page.more];
+    }
+    return online;
+  }
+}

@@ -1,0 +1,90 @@
+/** One controller or router of a test cluster, over all its restarts. */
+import { type RunningProcess, startProcess } from './process.js';
+import { quorateMain } from './programs.js';
+import { temporaryDirectory } from './temporary-directory.js';
+
+export interface LaunchOptions {
+  /** Number of voters, named n1, n2, …; default 3. */
+  readonly controllers?: number;
+  /** Starts only n1, as a standalone controller. */
+  readonly standalone?: boolean;
+  /** Only n1 begins the cluster, leads it, and the others are joined one by one. Takes twice as long. */
+  readonly joined?: boolean;
+  /** A single controller gets `--bootstrap-expect 1` at every start, instead of `--bootstrap`. */
+  readonly founding?: boolean;
+  /** Number of routers, named r1, r2, …; default 0. */
+  readonly routers?: number;
+  /** Address of running NATS servers, separated by commas. Default: a new server, which is stopped with the cluster. */
+  readonly natsUrl?: string;
+  /** Value of `--nats` for a controller or router that uses another address. */
+  readonly natsUrlOf?: (id: string) => string;
+  /** Configuration of the server that is started. */
+  readonly natsConfig?: string;
+  /** Default `test`. */
+  readonly name?: string;
+  /** Data directory of a controller or router. Default: a temporary directory for each. */
+  readonly directoryOf?: (id: string) => string;
+  /** Further arguments of every `quorate node`. */
+  readonly nodeArguments?: readonly string[];
+  /** Further arguments of every `quorate router`. */
+  readonly routerArguments?: readonly string[];
+  /** Added to the environment; `undefined` removes a variable. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Program and environment for the first start of controllers and routers. */
+  readonly launch?: Launch;
+}
+
+/** Program and environment of a process, if they differ from this build. */
+export interface Launch {
+  /** Added to the environment. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Program of another build. */
+  readonly main?: string;
+  /** A file or pipe for its log. */
+  readonly stderrTo?: string;
+}
+
+/** One controller or router. Its directory stays the same over restarts. */
+export interface TestProcess {
+  readonly id: string;
+  readonly dataDirectory: string;
+  /** The running process, or the last one; undefined before the first start. */
+  readonly process: RunningProcess | undefined;
+  isRunning(): boolean;
+  /** Logs of all its processes so far. */
+  logs(): string;
+}
+
+export interface Managed extends TestProcess {
+  /** `once`: arguments for this start, and for no later one. */
+  start(once?: readonly string[]): Promise<void>;
+  launch: Launch;
+  /** When the current process was started, in milliseconds since 1970. */
+  startedAt: number;
+}
+
+export function managedProcess(
+  id: string,
+  argumentsFor: (dataDirectory: string) => readonly string[],
+  { env, launch = {}, directoryOf = temporaryDirectory }: LaunchOptions,
+): Managed {
+  const dataDirectory = directoryOf(id);
+  const started: RunningProcess[] = [];
+  return {
+    id,
+    dataDirectory,
+    startedAt: 0,
+    launch,
+    get process() {
+      return started.at(-1);
+    },
+    isRunning: () => started.at(-1)?.isRunning() ?? false,
+    logs: () => started.map((process) => process.logs()).join(''),
+    async start(once = []) {
+      this.startedAt = Date.now();
+      const { main = quorateMain, env: more, stderrTo } = this.launch;
+      const args = [main, ...argumentsFor(dataDirectory), ...once];
+      started.push(await startProcess(process.execPath, args, { name: id, env: { ...env, ...more }, stderrTo }));
+    },
+  };
+}

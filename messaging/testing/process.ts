@@ -1,0 +1,225 @@
+/** Runs real processes for tests and the demo, which can watch, stop, kill and pause them. They end with this process. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { endWithUs, hasEnded } from './children.js';
+import { temporaryDirectory } from './temporary-directory.js';
+import { eventually, within } from './wait.js';
+
+export interface ProcessOptions {
+  /** Name of the process in errors. Default: the program's name. */
+  readonly name?: string;
+  readonly cwd?: string;
+  /** Additional environment variables; `undefined` removes one. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Text for standard input. Default: empty. */
+  readonly input?: string;
+  /** A file or pipe for standard error, which the handle then does not show. */
+  readonly stderrTo?: string | undefined;
+  /** Both outputs are appended to this file, and the handle shows them as standard output. Default: temporary files. */
+  readonly logFile?: string;
+  /** Starts a new session, so that Ctrl-C in the terminal does not reach the process. */
+  readonly detached?: boolean;
+  /** The process continues after this one has ended. */
+  readonly keep?: boolean;
+}
+
+export interface ExitStatus {
+  /** Null if a signal ended the process. */
+  readonly code: number | null;
+  readonly signal: NodeJS.Signals | null;
+}
+
+export interface RunningProcess {
+  readonly name: string;
+  readonly pid: number;
+  /** Resolves when the process has ended, for whatever reason. */
+  readonly exited: Promise<ExitStatus>;
+  isRunning(): boolean;
+  /** The whole output so far. */
+  stdout(): string;
+  stderr(): string;
+  /** Both outputs, for errors and for {@link waitForLog}. */
+  logs(): string;
+  /** Sends a signal without waiting for anything. */
+  signal(signal: NodeJS.Signals): void;
+  /** Sends SIGTERM, then SIGKILL after `timeoutMs` (default 10,000), and waits for the end. */
+  stop(timeoutMs?: number): Promise<ExitStatus>;
+  /** Sends a signal that ends the process (default SIGKILL), and waits for the end. */
+  kill(signal?: NodeJS.Signals): Promise<ExitStatus>;
+  /** SIGSTOP and SIGCONT. A paused process looks like one that hangs; all of its threads have stopped when `pause` returns. */
+  pause(): void;
+  resume(): void;
+  waitForExit(timeoutMs?: number): Promise<ExitStatus>;
+  /** Waits until the logs contain, match or satisfy `expected`, and returns them. Fails at once if the process ends first. */
+  waitForLog(expected: string | RegExp | ((logs: string) => boolean), timeoutMs?: number): Promise<string>;
+}
+
+const stopTimeoutMs = 10_000;
+const shownLogCharactersMax = 4000;
+
+/** The end of a long text, for errors. */
+export function tailOf(text: string): string {
+  return text.length <= shownLogCharactersMax ? text : `…${text.slice(-shownLogCharactersMax)}`;
+}
+
+function environmentWith(changes: ProcessOptions['env'] = {}): NodeJS.ProcessEnv {
+  // Controllers choose their HTTP port from a small range meant for operators, so it is off unless a test asks for it.
+  const all = { QUORATE_HTTP: 'off', ...process.env, ...changes };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
+}
+
+/** Output goes to files, so that a process never blocks because nobody reads it. */
+interface OutputFiles {
+  readonly paths: readonly [stdout: string, stderr: string];
+  stdout(): string;
+  stderr(): string;
+}
+
+function outputFiles(name: string, logFile: string | undefined): OutputFiles {
+  if (logFile !== undefined) {
+    const earlierBytes = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+    const stdout = (): string => readFileSync(logFile).subarray(earlierBytes).toString('utf8');
+    return { paths: [logFile, logFile], stdout, stderr: () => '' };
+  }
+  const directory = temporaryDirectory(name);
+  const paths = [path.join(directory, 'stdout'), path.join(directory, 'stderr')] as const;
+  return { paths, stdout: () => readFileSync(paths[0], 'utf8'), stderr: () => readFileSync(paths[1], 'utf8') };
+}
+
+function spawnIntoFiles(
+  command: string,
+  args: readonly string[],
+  options: ProcessOptions,
+  { paths }: OutputFiles,
+): ChildProcess {
+  const files = paths.map((each) => openSync(each, 'a'));
+  if (options.stderrTo !== undefined) files.splice(1, 0, openSync(options.stderrTo, 'a'));
+  try {
+    const input = options.input === undefined ? 'ignore' : 'pipe';
+    const child = spawn(command, args, {
+      cwd: options.cwd ?? path.dirname(paths[0]),
+      detached: options.detached,
+      env: environmentWith(options.env),
+      stdio: [input, files[0], files[1]],
+    });
+    child.stdin?.on('error', () => {}); // it may end without reading
+    child.stdin?.end(options.input);
+    return child;
+  } finally {
+    for (const file of files) closeSync(file);
+  }
+}
+
+/** For {@link ProcessOptions.env}: removes the user's own settings of Quorate, which may name a real cluster. */
+export function withoutOwnSettings(): Readonly<Record<string, undefined>> {
+  const names = Object.keys(process.env).filter((name) => name.startsWith('QUORATE_') || name.startsWith('NATS_'));
+  return Object.fromEntries(names.map((name) => [name, undefined]));
+}
+
+/** Starts a program. The caller waits until it is ready, by {@link RunningProcess.waitForLog} or a request. */
+export async function startProcess(
+  command: string,
+  args: readonly string[],
+  options: ProcessOptions = {},
+): Promise<RunningProcess> {
+  const name = options.name ?? path.basename(command);
+  const output = outputFiles(name, options.logFile);
+  const child = spawnIntoFiles(command, args, options, output);
+  const exited = new Promise<ExitStatus>((resolve) => {
+    child.once('exit', (code, signal) => resolve({ code, signal }));
+  });
+  await new Promise<void>((resolve, reject) => {
+    child.once('spawn', resolve);
+    child.once('error', reject);
+  });
+  const { pid } = child;
+  if (pid === undefined) throw new Error(`${name} was started and has no process id`);
+  if (options.keep !== true) endWithUs(pid);
+  void exited.then(() => hasEnded(pid));
+  child.unref();
+  return handleOf(name, pid, child, exited, output);
+}
+
+function handleOf(
+  name: string,
+  pid: number,
+  child: ChildProcess,
+  exited: Promise<ExitStatus>,
+  { stdout, stderr }: OutputFiles,
+): RunningProcess {
+  const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
+  const logs = (): string => stdout() + stderr();
+  const signal = (name: NodeJS.Signals): void => {
+    child.kill(name);
+  };
+  const waitForExit = (timeoutMs?: number): Promise<ExitStatus> =>
+    within(exited, `the end of ${name} (${pid})`, timeoutMs);
+  return {
+    name,
+    pid,
+    isRunning,
+    exited,
+    stdout,
+    stderr,
+    logs,
+    signal,
+    waitForExit,
+    async stop(timeoutMs = stopTimeoutMs) {
+      signal('SIGCONT'); // a paused process would not notice that it is to end
+      signal('SIGTERM');
+      return await waitForExit(timeoutMs).catch(() => {
+        signal('SIGKILL');
+        return waitForExit();
+      });
+    },
+    kill(name = 'SIGKILL') {
+      signal(name);
+      return waitForExit();
+    },
+    pause: () => {
+      signal('SIGSTOP');
+      waitUntilStopped(pid);
+    },
+    resume: () => signal('SIGCONT'),
+    async waitForLog(expected, timeoutMs) {
+      const isThere = (text: string): boolean =>
+        typeof expected === 'string'
+          ? text.includes(expected)
+          : expected instanceof RegExp
+            ? expected.test(text)
+            : expected(text);
+      const found = await eventually(() => (isThere(logs()) ? { logs: logs() } : !isRunning() && { logs: undefined }), {
+        what: `${expected} in the logs of ${name}`,
+        timeoutMs,
+        show: () => tailOf(logs()),
+      });
+      if (found.logs !== undefined) return found.logs;
+      throw new Error(`${name} ended (${child.exitCode ?? child.signalCode}) before ${expected}:\n${tailOf(logs())}`);
+    },
+  };
+}
+
+const stopAttemptsMax = 5_000;
+
+/** A signal stops the threads of a process one after the other, and the last ones could still answer a message. */
+function waitUntilStopped(pid: number): void {
+  const tasks = `/proc/${pid}/task`;
+  if (!existsSync(tasks)) return;
+  const pauser = new Int32Array(new SharedArrayBuffer(4));
+  for (let attempt = 0; attempt < stopAttemptsMax; attempt += 1) {
+    if (readdirSync(tasks).every((task) => isStopped(path.join(tasks, task, 'stat')))) return;
+    Atomics.wait(pauser, 0, 0, 1);
+  }
+  throw new Error(`process ${pid} was sent SIGSTOP and goes on`);
+}
+
+/** The state follows the program's name, which is in parentheses and may contain anything. */
+function isStopped(stat: string): boolean {
+  try {
+    const text = readFileSync(stat, 'utf8');
+    return 'TtZX'.includes(text.charAt(text.lastIndexOf(')') + 2));
+  } catch {
+    return true; // The thread has ended.
+  }
+}

@@ -1,0 +1,66 @@
+/** Waits for conditions, never for durations, so that a slow machine makes tests slower but not red. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
+
+export interface EventuallyOptions<T> {
+  /** The awaited condition, as the end of the sentence "waited in vain for …". */
+  readonly what: string;
+  /** Default 30,000. */
+  readonly timeoutMs?: number;
+  /** By default it grows with the wait, faster for a condition that returns a promise, because that asks another process. */
+  readonly intervalMs?: number;
+  /** Part of the last value to show after a timeout. Default: the whole value. */
+  readonly show?: (last: T) => unknown;
+}
+
+export class WaitedInVain extends Error {
+  override readonly name = 'WaitedInVain';
+}
+
+const defaultTimeoutMs = 30_000;
+const intervalMinMs = 20;
+const intervalMaxMs = 300;
+
+type Truthy<T> = Exclude<T, false | null | undefined | 0 | ''>;
+
+/**
+ * Repeats `condition` until it returns something truthy, and returns that. An exception counts as not yet met. After the timeout,
+ * the error names the condition and the last value.
+ */
+export async function eventually<T>(
+  condition: () => T | Promise<T>,
+  options: EventuallyOptions<T>,
+): Promise<Truthy<Awaited<T>>> {
+  const { what, timeoutMs = defaultTimeoutMs, intervalMs, show = (last: T): unknown => last } = options;
+  const deadline = performance.now() + timeoutMs;
+  let pauseMs = intervalMinMs;
+  for (;;) {
+    let seen: () => string;
+    try {
+      const asked = condition();
+      pauseMs = Math.min(intervalMaxMs, pauseMs * (asked instanceof Promise ? 1.4 : 1.1));
+      const value = await asked;
+      if (value) return value as Truthy<Awaited<T>>;
+      seen = () => inspect(show(value), { depth: 6, breakLength: 120 });
+    } catch (error) {
+      seen = () => (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error));
+    }
+    if (performance.now() >= deadline) {
+      throw new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms); seen last: ${seen()}`);
+    }
+    await sleep(intervalMs ?? pauseMs);
+  }
+}
+
+/** Waits for `promise`; after the timeout, throws an error that names `what`. Keeps the process alive meanwhile. */
+export async function within<T>(promise: Promise<T>, what: string, timeoutMs = defaultTimeoutMs): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms)`)), timeoutMs);
+  });
+  try {
+    return await Promise.race([promise, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

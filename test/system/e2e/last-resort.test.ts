@@ -1,0 +1,62 @@
+/** A fleet is its own backup of last resort: the way back from one router, as docs/routers.md describes it. */
+import { copyFileSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { connectRouter } from '../../../messaging/index.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { hasAlarm } from '../../support/foreign-router.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const slowMs = 90_000;
+
+test('all disks of the controllers and all backups are lost; a killed router brings the model back', async (t) => {
+  t.timeout(3 * slowMs);
+  const cluster = await startCluster({ controllers: 2, founding: true, routers: 1 });
+  t.teardown(() => cluster.end());
+  const { api } = cluster;
+  const quorate = async (...args: readonly string[]): Promise<string> => {
+    const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
+    const { code, stdout, stderr } = await callQuorate([...args, ...where], { timeoutMs: slowMs });
+    t.is(code, 0, stderr);
+    return stdout;
+  };
+  const hash = async () => (await api.request('model.hash', {}, { node: 'leader' })).entitiesSha256 ?? '';
+  await api.request('model.create', { kind: 'router', id: 'r1', name: 'r1' });
+  await api.request('model.create', { kind: 'service', id: 'web', name: 'Tür 東', tags: { zip: '01067' } });
+  await api.request('model.update', { kind: 'service', id: 'web', patch: { tags: { site: 'berlin' } } });
+  const spec = { type: 'Dial', serviceRoles: ['@web'], routerRoles: ['@r1'] };
+  await api.request('model.create', { kind: 'policy', name: 'dial', spec });
+  const before = await hash();
+  const { dataDirectory } = cluster.router('r1');
+  const rescued = join(temporaryDirectory(), 'rescued.json');
+  await eventually(
+    () => {
+      copyFileSync(join(dataDirectory, 'model.json'), rescued);
+      return readFileSync(rescued, 'utf8').includes(before);
+    },
+    { what: 'the router to save the model' },
+  );
+
+  await Promise.all(['r1', 'n1', 'n2'].map((id) => cluster.kill(id)));
+  for (const id of ['n1', 'n2']) rmSync(cluster.node(id).dataDirectory, { recursive: true });
+  const router = await connectRouter({ cluster: cluster.name, id: 'r1', servers: [cluster.natsUrl], dataDirectory });
+  t.teardown(() => router.close());
+  t.deepEqual([router.model.size, router.stale !== null], [3, true]);
+
+  await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
+  await cluster.waitUntil(hasAlarm('earlier-cluster'), 'the controllers to hear the router', slowMs);
+  await quorate('bootstrap', '--yes', '--i-understand', cluster.name);
+  await cluster.waitUntil(hasAlarm('routers-not-following'), 'the router to keep its model', slowMs);
+  await quorate('import', rescued, '--yes');
+  t.is(await hash(), before);
+
+  const changes: unknown[] = [];
+  router.on('change', (change) => changes.push(change));
+  await quorate('routers', 'adopt', '--yes', '--i-understand', cluster.name);
+  await router.whenLive();
+  t.deepEqual([changes, router.stale], [[], null], 'the program notices nothing');
+  await api.request('model.create', { kind: 'service', id: 'new', name: 'new' });
+  await eventually(() => router.model.get('service', 'new'), { what: 'the router to follow the new cluster' });
+});
