@@ -2,6 +2,7 @@
  * What the command line and the console say about an operation: its findings, impact, steps and history. Both only lay these out.
  * A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
+import type { ClusterFacts } from '../../messaging/health/members.js';
 import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
 import { glyphs, type Level } from '../theme.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
@@ -14,6 +15,13 @@ export type Emphasis = Level | 'dim';
 export interface Remark {
   readonly text: string;
   readonly tone: Emphasis;
+}
+
+export type Observation = Pick<ClusterFacts, 'connection' | 'now'>;
+
+/** The time up to which the cluster's state is known: without a connection, running operations must not appear to go on. */
+export function knownUntil({ connection, now }: Observation): number {
+  return connection.up ? now : connection.since;
 }
 
 export function titleOf(operation: Pick<OperationView, 'parameters' | 'title'>): string {

@@ -10,7 +10,8 @@ import { formatAge, formatBytes, formatCount, formatTime } from '../presentation
 import { textLines, yamlLines } from '../presentation/yaml.js';
 import { type Mend, mendsOf } from '../state/actions/quick-fixes.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
-import { memberState, newestChange, routerBehind, routerState, routerSync } from '../state/lists/columns.js';
+import { memberState } from '../presentation/columns/members.js';
+import { newestChange, routerBehind, routerState, routerSync } from '../presentation/columns/routers.js';
 import type { EntityData, EventRow, Facts, RouterData, SnapshotData, State } from '../state/state.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';

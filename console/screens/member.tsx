@@ -18,7 +18,7 @@ import {
 } from '../presentation/format.js';
 import { fitted } from '../presentation/text.js';
 import { newest, slots } from '../state/data/series.js';
-import { memberRole, memberState } from '../state/lists/columns.js';
+import { memberRole, memberState } from '../presentation/columns/members.js';
 import type { Facts } from '../state/state.js';
 import { glyphs, type Tone } from '../theme.js';
 import { headingSpans } from './components/heading.js';

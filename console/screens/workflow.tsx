@@ -1,13 +1,13 @@
 import type { OperationPlan, OperationView } from '../../messaging/index.js';
 import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
-import { operationState, titleOf } from '../presentation/operation.js';
+import { knownUntil, operationState, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { cancelWord } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
 import type { PreparingOverlay, ResumeHow, WorkflowOverlay } from '../state/overlays.js';
-import { knownUntil, type State } from '../state/state.js';
+import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';

@@ -328,13 +328,6 @@ export function placeOf(state: State): Place {
   return state.view.places.at(-1) ?? state.view.places[0];
 }
 
-/**
- * The time up to which the console knows the cluster's state: while disconnected, running operations must not appear to go on.
- */
-export function knownUntil({ connection, now }: Pick<State, 'connection' | 'now'>): number {
-  return connection.up ? now : connection.since;
-}
-
 /** The state with some fields of the view changed. */
 export function withView(state: State, change: Partial<View>): State {
   return { ...state, view: { ...state.view, ...change } };

@@ -5,11 +5,12 @@ import { type FittedColumn, fitColumns } from '../../presentation/fit-columns.js
 import { capital, formatCount } from '../../presentation/format.js';
 import { cells, cut, cutMiddle, fitted, wrap } from '../../presentation/text.js';
 import { keyHere } from '../../state/input/keys.js';
-import type { Column } from '../../state/lists/columns.js';
+import type { Column as AnyColumn } from '../../presentation/columns/column.js';
 import { cursorOf, shownRows, tableOf, topOf } from '../../state/lists/rows.js';
 import type { ListName, State } from '../../state/state.js';
 import { Line, type Span, type Spans, spokenText } from './line.js';
 
+type Column<Row> = AnyColumn<Row, State>;
 type Placed<Row> = FittedColumn<Column<Row>>;
 
 const markWidth = 2;

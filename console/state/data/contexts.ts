@@ -3,7 +3,7 @@ import type { ContextMark } from '../../cli/config/contexts.js';
 import { glyphs, type Tone } from '../../theme.js';
 import type { ContextRow, ContextView } from '../clusters.js';
 import { flash, flashed } from '../input/navigation.js';
-import { type Column, none } from '../lists/columns.js';
+import { type Column, none } from '../../presentation/columns/column.js';
 import type { Answered, Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
 
@@ -57,7 +57,7 @@ export function toneOfMark({ color }: ContextMark): Tone {
   }
 }
 
-export const contextColumns: readonly Column<ContextRow>[] = [
+export const contextColumns: readonly Column<ContextRow, Pick<State, 'origin'>>[] = [
   {
     key: 'name',
     title: 'Context',

@@ -1,12 +1,8 @@
-import { formatPosition } from '../../../messaging/position.js';
-import type { PastChange } from '../../../messaging/schemas/changes.js';
-import { formatAge, formatTime } from '../../presentation/format.js';
-import { changeText } from '../../presentation/past-changes.js';
+import { newestChange } from '../../presentation/columns/routers.js';
 import { changesPollMs, changesShownMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
-import { type Column, newestChange, none } from './columns.js';
 
 const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === other?.kind && one?.id === other?.id;
 
@@ -42,49 +38,3 @@ function isOutdated(state: State): boolean {
   return readAt === null || isNewer;
 }
 
-export const changeColumns: readonly Column<PastChange>[] = [
-  {
-    key: 'position',
-    title: 'Change',
-    width: 9,
-    widthMax: 14,
-    names: true,
-    cell: (row) => ({ text: formatPosition(row.position), tone: 'strong' }),
-    // Indexes begin anew after a migration, so the epoch comes first.
-    by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
-  },
-  {
-    key: 'when',
-    title: 'When',
-    width: 19,
-    dropOrder: 2,
-    cell: (row) => ({ text: formatTime(row.at), tone: 'dim' }),
-    by: (row) => row.at,
-  },
-  {
-    key: 'age',
-    restless: true,
-    title: 'Ago',
-    width: 7,
-    align: 'right',
-    dropOrder: 1,
-    cell: (row, state) => ({ text: formatAge(Math.max(0, state.now - row.at)) }),
-    by: (row) => -row.at,
-  },
-  {
-    key: 'who',
-    title: 'Who',
-    width: 8,
-    widthMax: 20,
-    cell: (row) => (row.by === '' ? none : { text: row.by }),
-    by: (row) => row.by,
-  },
-  {
-    key: 'what',
-    title: 'What',
-    width: 36,
-    widthMax: 200,
-    cell: (row) => ({ text: changeText(row) }),
-    by: changeText,
-  },
-];

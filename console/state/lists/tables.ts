@@ -14,30 +14,21 @@ import { contextColumns } from '../data/contexts.js';
 import { historyRows } from '../data/history.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { EventRow, HistoryRow, ListName, State } from '../state.js';
-import { changeColumns } from './change-list.js';
-import {
-  type Column,
-  memberColumns,
-  memberRole,
-  memberState,
-  routerColumns,
-  routerState,
-  routerSync,
-} from './columns.js';
-import {
-  backupColumns,
-  entityColumns,
-  eventColumns,
-  historyColumns,
-  operationColumns,
-  snapshotColumns,
-} from './record-columns.js';
+import { backupColumns } from '../../presentation/columns/backups.js';
+import { changeColumns } from '../../presentation/columns/changes.js';
+import { type Column, pickColumns } from '../../presentation/columns/column.js';
+import { entityColumns } from '../../presentation/columns/entities.js';
+import { memberColumns, memberRole, memberState } from '../../presentation/columns/members.js';
+import { operationColumns } from '../../presentation/columns/operations.js';
+import { behindColumn, routerColumns, routerState, routerSync } from '../../presentation/columns/routers.js';
+import { snapshotColumns } from '../../presentation/columns/snapshots.js';
+import { eventColumns, historyColumns } from './event-columns.js';
 
 export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
   readonly id: (row: Row) => string;
   readonly search: (row: Row) => string;
-  readonly columns: readonly Column<Row>[];
+  readonly columns: readonly Column<Row, State>[];
   /** New rows appear at the top, and a cursor on the first row stays there. */
   readonly follows: boolean;
   /** Text for an empty list. */
@@ -49,7 +40,7 @@ const members: Table<MemberRow> = {
   id: (row) => row.id,
   search: (row) =>
     `${row.id} ${row.name} ${memberState(row).text} ${memberRole(row).text} ${row.record?.status.version ?? ''}`,
-  columns: memberColumns,
+  columns: pickColumns(memberColumns, ['id', 'state', 'role', 'term', 'commit', 'applied', 'lag', 'contact', 'version', 'name', 'up', 'age']),
   follows: false,
   empty: () => 'No controller has been heard yet.',
 };
@@ -58,7 +49,11 @@ const routers: Table<RouterView> = {
   rows: (state) => state.routers.views,
   id: (row) => row.id,
   search: (row) => `${row.id} ${routerState(row).text} ${routerSync(row).text} ${row.version} ${row.connectedTo ?? ''}`,
-  columns: routerColumns,
+  columns: [
+    ...pickColumns(routerColumns, ['id', 'state', 'sync', 'position']),
+    behindColumn,
+    ...pickColumns(routerColumns, ['endpoints', 'version', 'controller', 'contact']),
+  ],
   follows: false,
   empty: (state) =>
     state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has connected yet.',
@@ -94,7 +89,7 @@ export const tables = {
     rows: (state: State) => state.changes.rows,
     id: (row: PastChange) => formatPosition(row.position),
     search: (row: PastChange) => `${formatPosition(row.position)} ${row.by} ${changeText(row)} ${row.entity.id}`,
-    columns: changeColumns,
+    columns: Object.values(changeColumns),
     follows: true,
     empty: (state: State) => (state.changes.readAt === null ? 'Reading ...' : 'No change is kept.'),
   } satisfies Table<PastChange>,
@@ -112,7 +107,7 @@ export const tables = {
     rows: (state: State) => operationsOf(state),
     id: (row: OperationView) => row.id,
     search: (row: OperationView) => `${operationTitle(row)} ${row.state} ${row.requestedBy} ${row.id}`,
-    columns: operationColumns,
+    columns: pickColumns(operationColumns, ['started', 'what', 'state', 'id', 'took', 'by', 'step']),
     follows: false,
     empty: (state: State) =>
       state.operations.readAt === null
@@ -128,7 +123,7 @@ export const tables = {
     rows: snapshotRows,
     id: (row: SnapshotRow) => row.id,
     search: (row: SnapshotRow) => `${row.node} ${row.name} ${row.origin ?? ''} ${row.problem ?? ''}`,
-    columns: snapshotColumns,
+    columns: Object.values(snapshotColumns),
     follows: false,
     empty: (state: State) =>
       state.snapshots.readAt === null

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { memberRole } from '../../../console/state/lists/columns.js';
+import { memberRole } from '../../../console/presentation/columns/members.js';
 import type { Message } from '../../../console/state/messages.js';
 import type { State } from '../../../console/state/state.js';
 import { featureGateNames } from '../../../messaging/feature-gates.js';

@@ -1,6 +1,6 @@
 /** Screens show only facts that were heard, and give the age of outdated ones. */
 import test from 'ava';
-import { routerBehind } from '../../../console/state/lists/columns.js';
+import { routerBehind } from '../../../console/presentation/columns/routers.js';
 import type { Message } from '../../../console/state/messages.js';
 import type { State } from '../../../console/state/state.js';
 import {

@@ -1,11 +1,11 @@
 /** `quorate incidents`: what went wrong, when it ended, and why, from the events that the controllers keep. */
-import { type Incident, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
+import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { readIncidents } from '../../../../messaging/history/read.js';
-import { formatDuration, formatTime } from '../../../presentation/format.js';
+import { formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { pastTime } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
-import { type Column, tableLines } from '../../output/table.js';
+import { printedColumns } from '../../output/shared-columns.js';
+import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -49,7 +49,8 @@ export const incidentsCommand = defineCommand({
         const { incidents, keptSince } = json;
         const notes =
           keptSince !== null && keptSince > since ? [`The history begins at ${formatTime(keptSince)}.`] : [];
-        if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns(out)), notes };
+        const columns = printedColumns(out, incidentColumns, { now: Date.now() });
+        if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns), notes };
         return {
           json,
           lines: [],
@@ -61,26 +62,3 @@ export const incidentsCommand = defineCommand({
   },
 });
 
-function columns(out: Output): readonly Column<Incident>[] {
-  return [
-    { title: 'STARTED', value: (row) => formatTime(row.startedAt) },
-    {
-      title: 'TOOK',
-      value: ({ startedAt, endedAt }) =>
-        endedAt === null ? formatDuration(Date.now() - startedAt) : inSeconds(endedAt - startedAt),
-      align: 'right',
-    },
-    {
-      title: 'STATE',
-      value: ({ endedAt }) => (endedAt === null ? 'ongoing' : 'ended'),
-      paint: ({ endedAt }, text) => out.style(endedAt === null ? 'bad' : 'dim', text),
-    },
-    {
-      title: 'INCIDENT',
-      value: (row) => row.title,
-      paint: (row, text) => (isOutage(row) ? out.style('bad', text) : text),
-      isName: true,
-    },
-    { title: 'CAUSE', value: (row) => row.cause, widthMin: 20 },
-  ];
-}

@@ -5,11 +5,12 @@ import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
-import type { ListedSnapshot } from '../../../presentation/snapshots.js';
+import { pickColumns } from '../../../presentation/columns/column.js';
+import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { clientSettings, requestIdSetting, setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, text } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
-import { type Column, tableLines } from '../../output/table.js';
+import { printedColumns } from '../../output/shared-columns.js';
+import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { always, argument, defineCommand, defineGroup, inTarget } from '../command.js';
 import { withSession } from '../session.js';
@@ -120,7 +121,7 @@ export const snapshotListCommand = defineCommand({
         if (asked.length === 0) throw new QuorateError('no-responders');
         const json = await listSnapshots(client, asked);
         problems = problemsOf(json);
-        const lines = json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, listColumns(out));
+        const lines = json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
         return {
           json,
           lines,
@@ -142,24 +143,7 @@ function problemsOf({ snapshots, silent }: SnapshotList): readonly string[] {
   ];
 }
 
-function listColumns(out: Output): readonly Column<ListedSnapshot>[] {
-  return [
-    { title: 'NODE', value: (each) => each.node, paint: (_, shown) => out.style('bold', shown) },
-    { title: 'NAME', value: (each) => each.name, widthMin: 20 },
-    { title: 'POSITION', value: (each) => formatPosition(each.position) },
-    {
-      title: 'TIME',
-      value: (each) => (each.createdAt === null ? '-' : `${new Date(each.createdAt).toISOString().slice(0, 19)}Z`),
-      dropOrder: 2,
-    },
-    { title: 'SIZE', value: (each) => formatBytes(each.sizeBytes), align: 'right', dropOrder: 1 },
-    {
-      title: 'ORIGIN',
-      value: (each) => (each.problem === null ? (each.origin ?? '-') : 'unreadable'),
-      paint: (each, shown) => (each.problem === null ? shown : out.style('bad', shown)),
-    },
-  ];
-}
+const listColumns = pickColumns(snapshotColumns, ['node', 'name', 'position', 'created', 'size', 'origin']);
 
 export const snapshotVerifyCommand = defineCommand({
   path: ['snapshot', 'verify'],

@@ -8,7 +8,8 @@ import { type Asked, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { type ClusterView, followCluster, readCluster } from '../cluster/cluster-view.js';
-import { memberLines, roleOf } from '../cluster/member-table.js';
+import { memberStanding } from '../../../presentation/columns/members.js';
+import { memberLines } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
 import { type Session, withSession } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
@@ -89,7 +90,7 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
   if (blank.length > 0)
     lines.push('', `Blank, may join: ${listed(blank)}  ${out.style('dim', `quorate members join ${blank[0]}`)}`);
   const others = outside.filter((row) => !blank.includes(row.id));
-  if (others.length > 0) lines.push('', `Not members: ${others.map((row) => `${row.id} (${roleOf(row)})`).join(', ')}`);
+  if (others.length > 0) lines.push('', `Not members: ${others.map((row) => `${row.id} (${memberStanding(row).text})`).join(', ')}`);
   if (known instanceof Error)
     lines.push(
       '',

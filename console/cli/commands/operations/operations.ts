@@ -2,18 +2,20 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
-import { formatDuration, formatTime } from '../../../presentation/format.js';
-import { levelOfOperation, titleOf } from '../../../presentation/operation.js';
+import { pickColumns } from '../../../presentation/columns/column.js';
+import { operationColumns } from '../../../presentation/columns/operations.js';
+import { titleOf } from '../../../presentation/operation.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { integer } from '../../config/setting.js';
 import { operationLines } from '../../output/operation-lines.js';
-import { type Output, styleOf } from '../../output/output.js';
+import type { Output } from '../../output/output.js';
+import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
 import { type Command, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
-import { followOperation, isFinished, operationArgument } from './operation-flow.js';
+import { followOperation, operationArgument } from './operation-flow.js';
 
 export const operationsCommand = defineCommand({
   path: ['operations'],
@@ -107,6 +109,8 @@ export async function getOperation(client: ApiClient, id: string): Promise<Opera
 }
 
 function columns(out: Output): readonly Column<OperationView>[] {
+  const now = Date.now();
+  const shared = pickColumns(operationColumns, ['started', 'what', 'state', 'took', 'by', 'error']);
   return [
     {
       title: 'ID',
@@ -114,21 +118,6 @@ function columns(out: Output): readonly Column<OperationView>[] {
       value: (row) => (out.isTerminal && out.format === 'text' ? shortId(row.id) : row.id),
       isName: true,
     },
-    { title: 'STARTED', value: (row) => formatTime(row.startedAt), dropOrder: 2 },
-    { title: 'OPERATION', value: (row) => titleOf(row), widthMin: 12 },
-    {
-      title: 'STATE',
-      value: (row) => row.state,
-      paint: (row, text) => out.style(styleOf(levelOfOperation(row)), text),
-    },
-    { title: 'TOOK', value: tookOf, align: 'right', dropOrder: 3 },
-    { title: 'BY', value: (row) => row.requestedBy, widthMin: 6, dropOrder: 1 },
-    { title: 'ERROR', value: (row) => row.error?.message ?? '', widthMin: 10, dropOrder: 4 },
+    ...printedColumns(out, shared, { now, connection: { up: true, since: now, lastHeardAt: now } }),
   ];
-}
-
-function tookOf(operation: OperationView): string {
-  return isFinished(operation) && operation.finishedAt !== null
-    ? formatDuration(operation.finishedAt - operation.startedAt)
-    : '-';
 }

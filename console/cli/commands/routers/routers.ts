@@ -1,9 +1,11 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import { pickColumns } from '../../../presentation/columns/column.js';
+import { routerColumns } from '../../../presentation/columns/routers.js';
+import { printedColumns } from '../../output/shared-columns.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { byText, formatDuration, plural } from '../../../presentation/format.js';
+import { byText, plural } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -85,39 +87,7 @@ function shown(
 }
 
 function columns(out: Output): readonly Column<RouterView>[] {
-  return [
-    { title: 'ID', value: (row) => row.id, widthMin: 8 },
-    {
-      title: 'STATE',
-      value: stateOf,
-      paint: (row, text) => out.style(row.refused !== null ? 'bad' : row.online ? 'good' : 'warn', text),
-    },
-    {
-      title: 'SYNC',
-      value: syncOf,
-      paint: (row, text) => out.style(row.inSync ? 'good' : row.online ? 'warn' : 'dim', text),
-    },
-    { title: 'POSITION', value: (row) => formatPosition(row.position), align: 'right' },
-    { title: 'CONTACT', value: (row) => formatDuration(row.lastContactMs), align: 'right' },
-    { title: 'CONTROLLER', value: (row) => row.connectedTo ?? '-', dropOrder: 2 },
-    {
-      title: 'PROTOCOL',
-      value: (row) => (row.protocolVersion === null ? '-' : String(row.protocolVersion)),
-      align: 'right',
-      dropOrder: 4,
-    },
-    { title: 'VERSION', value: (row) => row.version, widthMin: 5, dropOrder: 3 },
-    { title: 'REFUSED', value: (row) => row.refused?.message ?? '', widthMin: 10, dropOrder: 1 },
-  ];
-}
-
-/** The position of an offline router is unknown. */
-function syncOf(row: RouterView): string {
-  if (row.inSync) return 'in sync';
-  return row.online ? (row.contents ?? 'behind') : 'unknown';
-}
-
-function stateOf(row: RouterView): string {
-  if (row.refused !== null) return 'refused';
-  return row.online ? 'online' : 'offline';
+  const now = Date.now();
+  const shared = pickColumns(routerColumns, ['id', 'state', 'sync', 'position', 'contact', 'controller', 'protocol', 'version', 'refused']);
+  return printedColumns(out, shared, { now, routers: { readAt: now } });
 }

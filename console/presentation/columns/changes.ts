@@ -1,0 +1,53 @@
+/** Columns of the table of past changes of the model. */
+import { formatPosition } from '../../../messaging/position.js';
+import type { PastChange } from '../../../messaging/schemas/changes.js';
+import { formatAge, formatTime } from '../format.js';
+import { changeText } from '../past-changes.js';
+import { type Columns, none } from './column.js';
+
+export const changeColumns = {
+  position: {
+    key: 'position',
+    title: 'Change',
+    width: 9,
+    widthMax: 14,
+    names: true,
+    cell: (row) => ({ text: formatPosition(row.position), tone: 'strong' }),
+    // Indexes begin anew after a migration, so the epoch comes first.
+    by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
+  },
+  when: {
+    key: 'when',
+    title: 'When',
+    width: 19,
+    dropOrder: 2,
+    cell: (row) => ({ text: formatTime(row.at), tone: 'dim' }),
+    by: (row) => row.at,
+  },
+  age: {
+    key: 'age',
+    restless: true,
+    title: 'Ago',
+    width: 7,
+    align: 'right',
+    dropOrder: 1,
+    cell: (row, { now }) => ({ text: formatAge(Math.max(0, now - row.at)) }),
+    by: (row) => -row.at,
+  },
+  who: {
+    key: 'who',
+    title: 'Who',
+    width: 8,
+    widthMax: 20,
+    cell: (row) => (row.by === '' ? { ...none, plain: '' } : { text: row.by }),
+    by: (row) => row.by,
+  },
+  what: {
+    key: 'what',
+    title: 'What',
+    width: 36,
+    widthMax: 200,
+    cell: (row) => ({ text: changeText(row) }),
+    by: changeText,
+  },
+} satisfies Columns<PastChange, { readonly now: number }>;

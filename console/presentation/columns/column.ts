@@ -1,0 +1,53 @@
+/**
+ * A column of a table, as data. Each column is defined once in this folder; the command line and the console choose the columns
+ * that they show, and lay them out.
+ */
+import { glyphs, type Level, type Tone } from '../../theme.js';
+import type { ColumnHead } from '../fit-columns.js';
+import { formatCount } from '../format.js';
+
+export interface Cell {
+  readonly text: string;
+  readonly tone?: Tone;
+  /** The text for the command line, which scripts read: without a glyph or grouped digits. Default: `text`. */
+  readonly plain?: string;
+}
+
+/** The properties of a column that do not depend on its rows. */
+export interface ColumnLayout extends ColumnHead {
+  readonly key: string;
+  /** Title on the command line, where scripts may rely on it. Default: `title` in capitals. */
+  readonly header?: string;
+  readonly width: number;
+  /** Largest width to which the column may grow; growing columns share the free space. */
+  readonly widthMax?: number;
+  /** The column identifies the row, so it grows first and is cut in the middle. */
+  readonly names?: boolean;
+  /** The value changes constantly, so screen readers skip the column. */
+  readonly restless?: boolean;
+}
+
+/** `Context` is the data that a cell needs besides its row, such as the time. */
+export interface Column<Row, Context = unknown> extends ColumnLayout {
+  readonly cell: (row: Row, context: Context) => Cell;
+  /** The value to sort by; without it, the column cannot be sorted. */
+  readonly by?: (row: Row) => string | number;
+}
+
+export type Columns<Row, Context = unknown> = Readonly<Record<string, Column<Row, Context>>>;
+
+/** The named columns, in the given order. */
+export function pickColumns<All, Key extends keyof All>(all: All, keys: readonly Key[]): readonly All[Key][] {
+  return keys.map((key) => all[key]);
+}
+
+export const none: Cell = { text: '-', tone: 'dim' };
+
+export function numberCell(value: number | null | undefined, tone?: Tone): Cell {
+  return value === null || value === undefined ? none : { text: formatCount(value), plain: String(value), tone };
+}
+
+/** A state with the glyph of its level, such as `● online`. */
+export function stateCell(level: Level, word: string, tone: Tone = level): Cell {
+  return { text: `${glyphs[level]} ${word}`, plain: word, tone };
+}

@@ -1,0 +1,42 @@
+/** Columns of the table of incidents. */
+import { type Incident, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
+import { formatDuration, formatTime } from '../format.js';
+import type { Column } from './column.js';
+
+export const incidentColumns: readonly Column<Incident, { readonly now: number }>[] = [
+  {
+    key: 'started',
+    title: 'Started',
+    width: 19,
+    cell: (row) => ({ text: formatTime(row.startedAt) }),
+    by: (row) => row.startedAt,
+  },
+  {
+    key: 'took',
+    title: 'Took',
+    restless: true,
+    width: 8,
+    align: 'right',
+    cell: ({ startedAt, endedAt }, { now }) => ({
+      text: endedAt === null ? formatDuration(Math.max(0, now - startedAt)) : inSeconds(endedAt - startedAt),
+    }),
+    by: ({ startedAt, endedAt }) => (endedAt ?? Number.MAX_SAFE_INTEGER) - startedAt,
+  },
+  {
+    key: 'state',
+    title: 'State',
+    width: 7,
+    cell: ({ endedAt }) => (endedAt === null ? { text: 'ongoing', tone: 'bad' } : { text: 'ended', tone: 'dim' }),
+    by: ({ endedAt }) => Number(endedAt !== null),
+  },
+  {
+    key: 'title',
+    title: 'Incident',
+    names: true,
+    width: 16,
+    widthMax: 32,
+    cell: (row) => ({ text: row.title, tone: isOutage(row) ? 'bad' : 'plain' }),
+    by: (row) => row.title,
+  },
+  { key: 'cause', title: 'Cause', width: 20, widthMax: 400, dropOrder: 1, cell: (row) => ({ text: row.cause }) },
+];

@@ -1,0 +1,196 @@
+/** Columns of the table of controllers. */
+import { lagEntriesMax, staleAfterMs } from '../../../messaging/health/limits.js';
+import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/health/members.js';
+import { formatDuration } from '../format.js';
+import { type Cell, type Columns, none, numberCell, stateCell } from './column.js';
+
+/** Dims values older than two seconds; the last column shows their age. */
+const said = (row: MemberRow, facts: ClusterFacts, cell: Cell): Cell =>
+  row.record === null ? none : isFresh(facts, row.record) ? cell : { ...cell, tone: 'dim' };
+
+/** While the console is disconnected, it does not know the state of any member. */
+export function memberState(row: MemberRow, connected = true): Cell {
+  if (!connected) return stateCell('info', 'unknown', 'dim');
+  const state = row.record?.status.state;
+  if (row.membership !== 'none' && row.silent) return stateCell('bad', 'silent');
+  if (state === 'damaged') return stateCell('bad', 'damaged');
+  if (row.membership === 'none') {
+    if (row.silent) return stateCell('info', 'gone', 'dim');
+    if (state === 'blank') return stateCell('info', 'blank');
+    if (state === 'removed') return stateCell('info', 'removed', 'dim');
+    return stateCell('warn', state ?? 'unknown');
+  }
+  if (state === 'starting' || state === 'stopping') return stateCell('warn', state);
+  if (state !== undefined && state !== 'member') return stateCell('warn', state);
+  if (row.progress !== null && !row.progress.active) return stateCell('bad', 'no contact');
+  if (row.progress?.state === 'snapshot') return stateCell('warn', 'snapshot');
+  return stateCell('ok', 'up');
+}
+
+export function memberRole(row: MemberRow): Cell {
+  if (row.membership === 'none') return none;
+  if (row.leads) return { text: 'leader', tone: 'strong' };
+  if (row.led) return { text: 'old leader', tone: 'dim' };
+  if (row.membership === 'learner') return { text: 'learner', tone: 'info' };
+  if (row.membership === 'joining' || row.membership === 'leaving') return { text: row.membership, tone: 'info' };
+  return { text: row.raft?.role ?? 'voter' };
+}
+
+/** The role of a silent controller is shown as past, because it may have changed. */
+function roleAsHeard(row: MemberRow, facts: ClusterFacts): Cell {
+  const cell = memberRole(row);
+  const stale =
+    row.record !== null && row.raft !== null && row.membership !== 'none' && !row.led && !isFresh(facts, row.record);
+  // There is no room for "pre-candidate".
+  const role = row.raft?.role === 'pre-candidate' && row.membership === 'voter' ? 'candidate' : cell.text;
+  return stale ? { text: `was ${role}`, tone: 'dim' } : cell;
+}
+
+/** Role and state in one cell. A controller outside the cluster shows its state instead of a role. */
+export function memberStanding(row: MemberRow): Cell {
+  if (row.leads) return { text: 'leader', tone: 'ok' };
+  if (row.membership === 'none') return { text: row.record?.status.state ?? '-', tone: 'dim' };
+  if (row.silent) return { text: `${row.membership}, silent`, tone: 'bad' };
+  const role = row.raft?.role;
+  return { text: role === 'candidate' || role === 'pre-candidate' ? role : row.membership, tone: 'accent' };
+}
+
+/** Time since the leader last heard the member. For the leader itself, the command line prints the age of its status. */
+function contactCell({ progress, leads, ageMs }: MemberRow): Cell {
+  const cell = progress?.lastContactMs == null ? none : { text: formatDuration(progress.lastContactMs) };
+  return leads && ageMs !== null ? { ...cell, plain: formatDuration(ageMs) } : cell;
+}
+
+export const memberColumns = {
+  id: {
+    key: 'id',
+    title: 'Controller',
+    header: 'ID',
+    names: true,
+    width: 10,
+    widthMax: 24,
+    cell: (row) => ({ text: row.id, tone: 'strong' }),
+    by: (row) => row.id,
+  },
+  state: {
+    key: 'state',
+    title: 'State',
+    width: 12,
+    cell: (row, facts) => memberState(row, facts.connection.up),
+    by: (row) => memberState(row).text,
+  },
+  role: { key: 'role', title: 'Role', width: 13, cell: roleAsHeard, by: (row) => memberRole(row).text },
+  standing: { key: 'standing', title: 'Role', width: 13, cell: memberStanding },
+  term: {
+    key: 'term',
+    title: 'Term',
+    width: 5,
+    widthMax: 8,
+    dropOrder: 1,
+    align: 'right',
+    cell: (row, facts) => said(row, facts, numberCell(row.raft?.term)),
+    by: (row) => row.raft?.term ?? -1,
+  },
+  commit: {
+    key: 'commit',
+    restless: true,
+    title: 'Commit',
+    width: 8,
+    widthMax: 13,
+    dropOrder: 2,
+    align: 'right',
+    cell: (row, facts) => said(row, facts, numberCell(row.raft?.commit)),
+    by: (row) => row.raft?.commit ?? -1,
+  },
+  applied: {
+    key: 'applied',
+    restless: true,
+    title: 'Applied',
+    width: 8,
+    widthMax: 13,
+    dropOrder: 3,
+    align: 'right',
+    cell: (row, facts) => said(row, facts, numberCell(row.raft?.applied)),
+    by: (row) => row.raft?.applied ?? -1,
+  },
+  lag: {
+    key: 'lag',
+    title: 'Lag',
+    width: 6,
+    widthMax: 9,
+    align: 'right',
+    cell: (row) => {
+      const lag = lagOf(row.progress);
+      const cell = numberCell(lag, (lag ?? 0) > lagEntriesMax ? 'warn' : 'plain');
+      return row.leads ? { ...cell, plain: '0' } : cell;
+    },
+    by: (row) => lagOf(row.progress) ?? -1,
+  },
+  contact: {
+    key: 'contact',
+    restless: true,
+    title: 'Contact',
+    width: 7,
+    widthMax: 8,
+    align: 'right',
+    dropOrder: 6,
+    cell: contactCell,
+    by: (row) => row.progress?.lastContactMs ?? -1,
+  },
+  version: {
+    key: 'version',
+    title: 'Version',
+    width: 9,
+    widthMax: 14,
+    dropOrder: 5,
+    cell: (row) => (row.record === null ? none : { text: row.record.status.version }),
+    by: (row) => row.record?.status.version ?? '',
+  },
+  name: {
+    key: 'name',
+    title: 'Name',
+    width: 14,
+    widthMax: 28,
+    dropOrder: 8,
+    cell: (row) => ({ text: row.name === '' ? '-' : row.name, tone: 'dim' }),
+    by: (row) => row.name,
+  },
+  routers: {
+    key: 'routers',
+    title: 'Routers',
+    width: 7,
+    dropOrder: 7,
+    align: 'right',
+    cell: (row) => numberCell(row.record?.status.routers.online),
+  },
+  up: {
+    key: 'up',
+    restless: true,
+    title: 'Running',
+    header: 'UP',
+    width: 8,
+    dropOrder: 7,
+    align: 'right',
+    cell: (row, facts) =>
+      row.record === null
+        ? none
+        : said(row, facts, { text: formatDuration(row.record.status.at - row.record.status.startedAt) }),
+    by: (row) => row.record?.status.startedAt ?? 0,
+  },
+  age: {
+    key: 'age',
+    restless: true,
+    title: 'Heard',
+    width: 8,
+    align: 'right',
+    dropOrder: 4,
+    cell: (row) => heard(row.ageMs),
+    by: (row) => row.ageMs ?? Number.MAX_SAFE_INTEGER,
+  },
+} satisfies Columns<MemberRow, ClusterFacts>;
+
+function heard(ageMs: number | null): Cell {
+  if (ageMs === null) return { text: 'never', tone: 'bad' };
+  return ageMs <= staleAfterMs ? { text: 'now', tone: 'dim' } : { text: `${formatDuration(ageMs)}`, tone: 'warn' };
+}
+

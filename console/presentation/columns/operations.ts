@@ -1,0 +1,71 @@
+/** Columns of the table of operations. */
+import type { OperationView } from '../../../messaging/schemas/operations.js';
+import { formatDuration, formatTime } from '../format.js';
+import { currentStep, knownUntil, type Observation, operationState, titleOf } from '../operation.js';
+import { operationTitle, shortId } from '../workflow-names.js';
+import type { Cell, Columns } from './column.js';
+
+/** The command line prints a duration only for a finished operation. */
+function tookCell({ startedAt, finishedAt }: OperationView, observation: Observation): Cell {
+  const text = formatDuration((finishedAt ?? knownUntil(observation)) - startedAt);
+  return finishedAt === null ? { text, plain: '-' } : { text };
+}
+
+export const operationColumns = {
+  started: {
+    key: 'started',
+    title: 'Started',
+    width: 19,
+    cell: (row) => ({ text: formatTime(row.startedAt), tone: 'dim' }),
+    by: (row) => row.startedAt,
+  },
+  what: {
+    key: 'what',
+    title: 'Operation',
+    width: 22,
+    widthMax: 40,
+    cell: (row) => ({ text: operationTitle(row), plain: titleOf(row), tone: 'strong' }),
+    by: (row) => operationTitle(row),
+  },
+  state: { key: 'state', title: 'State', width: 14, cell: (row) => ({ ...operationState(row), plain: row.state }), by: (row) => row.state },
+  id: { key: 'id', title: 'Id', width: 8, dropOrder: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
+  took: {
+    key: 'took',
+    restless: true,
+    title: 'Took',
+    width: 7,
+    align: 'right',
+    dropOrder: 2,
+    cell: tookCell,
+    by: (row) => (row.finishedAt ?? Number.MAX_SAFE_INTEGER) - row.startedAt,
+  },
+  by: {
+    key: 'by',
+    title: 'By',
+    width: 10,
+    widthMax: 24,
+    dropOrder: 4,
+    cell: (row) => ({ text: row.requestedBy }),
+    by: (row) => row.requestedBy,
+  },
+  step: {
+    key: 'step',
+    title: 'Step',
+    width: 16,
+    widthMax: 80,
+    dropOrder: 3,
+    cell: (row) => ({
+      text: row.error === null ? currentStep(row) : row.error.message,
+      tone: row.error === null ? 'dim' : 'bad',
+    }),
+  },
+  error: {
+    key: 'error',
+    title: 'Error',
+    width: 10,
+    widthMax: 200,
+    dropOrder: 5,
+    cell: (row) => ({ text: row.error?.message ?? '' }),
+  },
+} satisfies Columns<OperationView, Observation>;
+

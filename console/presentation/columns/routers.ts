@@ -1,0 +1,166 @@
+/** Columns of the table of routers. */
+import { staleAfterMs } from '../../../messaging/health/limits.js';
+import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
+import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import { formatAge, formatDuration } from '../format.js';
+import { type Cell, type Column, type Columns, none, numberCell, stateCell } from './column.js';
+
+/** The present time, and the time at which the list of routers was read. */
+export interface RouterReading {
+  readonly now: number;
+  readonly routers: { readonly readAt: number | null };
+}
+
+/**
+ * The newest change to the model that the leader has published. The leader's log index would not do, because the log holds more
+ * than changes to the model.
+ */
+export function newestChange(facts: ClusterFacts): Position | null {
+  const status = leaderOf(facts)?.record.status;
+  if (status === undefined || status.position === null || status.publishedIndex === 0) return null;
+  return { ...status.position, index: status.publishedIndex };
+}
+
+/** Number of log entries between a router and the newest change to the model; null if the positions are not comparable. */
+export function routerBehind(router: RouterView, newest: Position | null): number | null {
+  if (router.inSync) return 0;
+  if (router.contents === 'differs') return null;
+  if (router.position === null || newest === null || !comparable(router.position, newest)) return null;
+  return Math.max(0, newest.index - router.position.index);
+}
+
+export function routerState(router: RouterView): Cell {
+  if (router.refused !== null) return stateCell('bad', 'refused');
+  return router.online ? stateCell('ok', 'online') : stateCell('warn', 'offline');
+}
+
+export function routerSync(router: RouterView): Cell {
+  if (router.inSync) return stateCell('ok', 'in sync');
+  if (router.contents === 'differs') return stateCell('bad', 'differs');
+  if (router.contents === 'checking') return stateCell('info', 'checking', 'dim');
+  if (router.position === null) return stateCell('info', 'empty', 'dim');
+  // The position of an offline router is unknown.
+  return router.online
+    ? stateCell('warn', 'behind')
+    : stateCell('info', 'unknown', 'dim');
+}
+
+/** Scripts get `unknown` for every offline router that is not in sync. */
+function syncWord({ inSync, online, contents }: RouterView): string {
+  if (inSync) return 'in sync';
+  return online ? (contents ?? 'behind') : 'unknown';
+}
+
+/** Dims the values of an outdated list; its heading shows the age. */
+function asRead({ now, routers: { readAt } }: RouterReading, cell: Cell): Cell {
+  return readAt !== null && now - readAt <= staleAfterMs ? cell : { ...cell, tone: 'dim' };
+}
+
+/** Time since the router's last message, including the age of the list. */
+function contactCell(row: RouterView, { now, routers: { readAt } }: RouterReading): Cell {
+  const ageMs = row.lastContactMs + Math.max(0, now - (readAt ?? now));
+  return { text: formatAge(ageMs), plain: formatDuration(ageMs), tone: row.online ? 'plain' : 'dim' };
+}
+
+export const routerColumns = {
+  id: {
+    key: 'id',
+    title: 'Router',
+    header: 'ID',
+    names: true,
+    width: 12,
+    widthMax: 32,
+    cell: (row) => ({ text: row.id, tone: 'strong' }),
+    by: (row) => row.id,
+  },
+  state: {
+    key: 'state',
+    title: 'State',
+    width: 10,
+    cell: (row, reading) => asRead(reading, routerState(row)),
+    by: (row) => routerState(row).text,
+  },
+  sync: {
+    key: 'sync',
+    title: 'Model',
+    header: 'SYNC',
+    width: 10,
+    cell: (row, reading) => asRead(reading, { ...routerSync(row), plain: syncWord(row) }),
+    by: (row) => routerSync(row).text,
+  },
+  position: {
+    key: 'position',
+    title: 'Position',
+    width: 10,
+    widthMax: 16,
+    align: 'right',
+    cell: (row) => ({ text: formatPosition(row.position) }),
+    by: (row) => row.position?.index ?? -1,
+  },
+  endpoints: {
+    key: 'endpoints',
+    title: 'List at',
+    width: 8,
+    align: 'right',
+    dropOrder: 5,
+    cell: (row) => (row.endpointsIndex === 0 ? none : numberCell(row.endpointsIndex)),
+    by: (row) => row.endpointsIndex,
+  },
+  version: {
+    key: 'version',
+    title: 'Version',
+    width: 9,
+    widthMax: 14,
+    dropOrder: 2,
+    cell: (row) => ({ text: row.version }),
+    by: (row) => row.version,
+  },
+  controller: {
+    key: 'controller',
+    title: 'Hello by',
+    header: 'CONTROLLER',
+    width: 10,
+    widthMax: 20,
+    dropOrder: 4,
+    cell: (row) => (row.connectedTo === null ? none : { text: row.connectedTo }),
+    by: (row) => row.connectedTo ?? '',
+  },
+  contact: {
+    key: 'contact',
+    restless: true,
+    title: 'Contact',
+    width: 8,
+    align: 'right',
+    dropOrder: 1,
+    cell: contactCell,
+    by: (row) => row.lastContactMs,
+  },
+  protocol: {
+    key: 'protocol',
+    title: 'Protocol',
+    width: 8,
+    align: 'right',
+    dropOrder: 5,
+    cell: (row) => numberCell(row.protocolVersion),
+  },
+  refused: {
+    key: 'refused',
+    title: 'Refused',
+    width: 10,
+    widthMax: 120,
+    dropOrder: 1,
+    cell: (row) => ({ text: row.refused?.message ?? '' }),
+  },
+} satisfies Columns<RouterView, RouterReading>;
+
+/** The only column that needs the statuses of the controllers. */
+export const behindColumn: Column<RouterView, ClusterFacts> = {
+    key: 'behind',
+    title: 'Behind',
+    width: 7,
+    align: 'right',
+    dropOrder: 3,
+    cell: (row, facts) => numberCell(routerBehind(row, newestChange(facts))),
+    by: (row) => -(row.position?.index ?? -1),
+  };

@@ -1,0 +1,65 @@
+/** Columns of the table of snapshots. */
+import { formatPosition } from '../../../messaging/position.js';
+import { glyphs } from '../../theme.js';
+import { formatBytes, formatTime } from '../format.js';
+import type { ListedSnapshot } from '../snapshots.js';
+import { type Columns, none } from './column.js';
+
+export const snapshotColumns = {
+  created: {
+    key: 'created',
+    title: 'Written',
+    header: 'TIME',
+    width: 19,
+    dropOrder: 1,
+    cell: ({ createdAt }) =>
+      createdAt === null ? none : { text: formatTime(createdAt), plain: `${new Date(createdAt).toISOString().slice(0, 19)}Z` },
+    by: (row) => row.createdAt ?? 0,
+  },
+  node: {
+    key: 'node',
+    title: 'On',
+    header: 'NODE',
+    names: true,
+    width: 8,
+    widthMax: 20,
+    cell: (row) => ({ text: row.node, tone: 'strong' }),
+    by: (row) => row.node,
+  },
+  position: {
+    key: 'position',
+    title: 'Position',
+    width: 10,
+    widthMax: 16,
+    align: 'right',
+    cell: (row) => ({ text: formatPosition(row.position) }),
+    by: (row) => row.position?.index ?? -1,
+  },
+  size: {
+    key: 'size',
+    title: 'Size',
+    width: 9,
+    align: 'right',
+    cell: (row) => ({ text: formatBytes(row.sizeBytes) }),
+    by: (row) => row.sizeBytes,
+  },
+  origin: {
+    key: 'origin',
+    title: 'Origin',
+    width: 9,
+    dropOrder: 2,
+    cell: ({ origin, problem }) =>
+      problem === null ? { text: origin ?? '-', tone: 'dim' } : { text: origin ?? '-', plain: 'unreadable', tone: 'bad' },
+    by: (row) => row.origin ?? '',
+  },
+  name: {
+    key: 'name',
+    title: 'Name or problem',
+    header: 'NAME',
+    width: 16,
+    widthMax: 80,
+    cell: (row) =>
+      row.problem === null ? { text: row.name } : { text: `${glyphs.bad} ${row.name}: ${row.problem}`, plain: row.name, tone: 'bad' },
+    by: (row) => row.name,
+  },
+} satisfies Columns<ListedSnapshot>;
