@@ -1,24 +1,22 @@
-/** The detail screens of a router, an entity, an event and a snapshot, and the list of everything that needs attention. */
+/** The detail screens of a router, an entity, an event and a snapshot. */
 import type { WireError } from '../../messaging/errors.js';
 import { leaderOf, membersOf } from '../../messaging/health/members.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
-import { keyFor } from '../keys.js';
 import { entityYaml } from '../presentation/entity-document.js';
 import { formatAge, formatBytes, formatCount, formatTime } from '../presentation/format.js';
 import { textLines, yamlLines } from '../presentation/yaml.js';
-import { type Mend, mendsOf } from '../state/actions/quick-fixes.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
 import { memberState } from '../presentation/columns/members.js';
 import { newestChange, routerBehind, routerState, routerSync } from '../presentation/columns/routers.js';
-import type { EntityData, EventRow, Facts, RouterData, SnapshotData, State } from '../state/state.js';
+import type { EntityData, EventRow, Facts, RouterData, SnapshotData } from '../state/state.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';
-import { justify, type Spans } from './components/line.js';
+import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { section } from './member.js';
-import { ageSpans, mendSpans } from './overview.js';
+import { ageSpans } from './overview.js';
 import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 export function errorLines(error: WireError | null, width: number): readonly Spans[] {
@@ -192,33 +190,3 @@ export function snapshotLines(viewport: Viewport, row: SnapshotRow): readonly Sp
   return [headingSpans({ title: row.name, width }), ...fieldLines(fields, width), [], keys];
 }
 
-export function Attention({ state }: { readonly state: State }) {
-  const width = state.size.columns;
-  const mends = mendsOf(state);
-  const count =
-    mends.length === 0 ? 'no problems' : `${mends.length}, worst first; ${keyFor(state.keymap, 'mend')} shows fixes`;
-  const lines = mends.flatMap((mend): readonly Spans[] => mendLines(state, mend, width));
-  return (
-    <TextScreen lines={[headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width }), ...lines]} />
-  );
-}
-
-/** A reason with its code and age, the remedy, and the keys for it. */
-function mendLines(state: State, { reason, number }: Mend, width: number): readonly Spans[] {
-  const keys = mendSpans(state, number);
-  const [first = [], ...rest] = sentenceLines(
-    glyphs[reason.level],
-    reason.sentence,
-    width - 4,
-    reason.level === 'info' ? 'plain' : reason.level,
-    reason.level,
-  );
-  const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, state.now - reason.since))} ago`;
-  return [
-    justify(first, keys, width),
-    ...rest,
-    ...remedyLines(reason.remedy === '' ? 'Nothing needs to be done.' : reason.remedy, width),
-    [{ text: `   ${reason.code}${since}`, tone: 'dim' }],
-    [],
-  ];
-}

@@ -1,6 +1,6 @@
 /**
- * All screens as functions of the state. They show only what controllers reported, and the age of anything older than two
- * seconds.
+ * Chooses the screen for the state, and gives it the data that it shows. Screens show only what controllers reported, and the
+ * age of anything older than two seconds.
  */
 import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';
@@ -9,7 +9,7 @@ import { cut, wrap } from '../presentation/text.js';
 import { barredBy } from '../state/actions/offers.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
-import { placeOf, type State } from '../state/state.js';
+import { placeOf, type State, withView } from '../state/state.js';
 import { glyphs, themeFor } from '../theme.js';
 import { Change } from './change.js';
 import { PastChangeScreen, Undo } from './changes.js';
@@ -18,7 +18,13 @@ import { Frame } from './components/frame.js';
 import { SpokenFor } from './components/line.js';
 import { ThemeProvider } from './components/theme-context.js';
 import { ViewportContext, viewportOf } from './components/viewport.js';
-import { Attention, EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
+import { mendsOf } from '../state/actions/quick-fixes.js';
+import { kindsOf } from '../state/data/model-data.js';
+import { contextsOf } from '../state/input/keys.js';
+import { paletteCommands } from '../state/input/overlay-input.js';
+import { Attention } from './attention.js';
+import { menuOf, overviewOf, paneOf } from './selectors.js';
+import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
 import { Moment } from './history.js';
 import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
 import { Member } from './member.js';
@@ -64,12 +70,14 @@ function Body({ state }: { readonly state: State }) {
   switch (overlay?.kind) {
     case undefined:
       return <Screen state={state} />;
-    case 'help':
-      return <Help state={state} overlay={overlay} />;
+    case 'help': {
+      const contexts = contextsOf(withView(state, { overlay: null }));
+      return <Help keymap={state.keymap} screen={placeOf(state).screen} contexts={contexts} top={overlay.top} />;
+    }
     case 'palette':
-      return <Palette state={state} overlay={overlay} />;
+      return <Palette input={overlay.input} found={paletteCommands(state, overlay.input.text)} cursor={overlay.index} />;
     case 'menu':
-      return <Menu state={state} overlay={overlay} />;
+      return <Menu title={overlay.title} entries={menuOf(state, overlay.items)} cursor={overlay.index} />;
     case 'workflow':
       return <Workflow target={targetOf(state)} records={state} dialog={overlay} />;
     case 'preparing':
@@ -85,45 +93,47 @@ function Screen({ state }: { readonly state: State }) {
   const place = placeOf(state);
   switch (place.screen) {
     case 'overview':
-      return <Overview state={state} />;
+      return <Overview facts={state} data={overviewOf(state)} />;
     case 'members':
-      return <Members state={state} />;
+      return <Members pane={paneOf(state, 'members')} facts={state} />;
     case 'member':
       return <Member facts={state} node={place.node} />;
     case 'routers':
-      return <Routers state={state} />;
+      return <Routers pane={paneOf(state, 'routers')} facts={state} routers={state.routers} />;
     case 'router':
       return <Router facts={state} routers={state.routers} router={place.router} />;
     case 'model':
-      return <Model state={state} />;
+      return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
     case 'entity':
       return <EntityScreen data={state.entity} kind={place.kind} id={place.id} />;
     case 'changes':
-      return <Changes state={state} />;
+      return <Changes pane={paneOf(state, 'changes')} changes={state.changes} />;
     case 'past-change':
       return <PastChangeScreen change={place.change} />;
     case 'events':
-      return <Events state={state} />;
+      return <Events pane={paneOf(state, 'events')} events={state.events} />;
     case 'event':
       return <EventScreen row={place.row} />;
     case 'operations':
-      return <Operations state={state} />;
+      return <Operations pane={paneOf(state, 'operations')} operations={state.operations} connected={state.connection.up} />;
     case 'operation':
       return <OperationScreen records={state} id={place.id} />;
     case 'attention':
-      return <Attention state={state} />;
+      return <Attention mends={mendsOf(state)} />;
     case 'new-controller':
       return <NewController facts={state} />;
     case 'metrics':
       return <Metrics facts={state} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
     case 'backups':
-      return <Backups state={state} />;
+      return <Backups pane={paneOf(state, 'snapshots')} schedules={paneOf(state, 'backups')} facts={state} snapshots={state.snapshots} />;
     case 'snapshot':
       return <SnapshotScreen snapshots={state.snapshots} id={place.id} />;
     case 'contexts':
-      return <Contexts state={state} />;
+      return <Contexts pane={paneOf(state, 'contexts')} cluster={state.cluster} origin={state.origin} />;
     case 'history':
-      return <History state={state} />;
+      return <History pane={paneOf(state, 'history')} title="History" history={state.history} />;
+    case 'incidents':
+      return <History pane={paneOf(state, 'incidents')} title="Incidents" history={state.history} />;
     case 'moment':
       return <Moment history={state.history} row={place.row} />;
   }

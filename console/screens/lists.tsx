@@ -1,97 +1,56 @@
 /** Screens that consist of one list: controllers, routers, the model by kind, events, operations. */
-import { Box, useIsScreenReaderEnabled } from 'ink';
+import { Box } from 'ink';
 import { configurationOf } from '../../messaging/health/members.js';
 import { formatPosition } from '../../messaging/position.js';
 import { formatAge, formatCount, formatDuration, formatTime, listed, plural } from '../presentation/format.js';
+import type { Origin } from '../state/clusters.js';
 import { knownIncidents } from '../state/data/history.js';
-import { kindsOf } from '../state/data/model-data.js';
-import { keyHere } from '../state/input/keys.js';
-import { isDetailed, listRows } from '../state/layout.js';
+import type { KindCount } from '../state/data/model-data.js';
 import { entitiesMax } from '../state/limits.js';
-import type { ListName, State } from '../state/state.js';
+import type { ChangeList, EventData, Facts, HistoryData, ModelData, OperationData, RouterData, SnapshotData } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
-import { filterSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
+import { ListScreen, type Pane } from './components/list-screen.js';
+import { moreSpans, TableView, useRowsInSight } from './components/table.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { ageSpans, routersInfo } from './overview.js';
-import { Selected } from './selected.js';
 
-interface ScreenProps {
-  readonly state: State;
-}
+/** Every screen here gets its list, and the data for its heading. */
+type Props<Data> = { readonly pane: Pane } & Readonly<Data>;
 
-interface ListScreenProps extends ScreenProps {
-  readonly name: ListName;
-  readonly title: string;
-  readonly info: Spans;
-}
-
-function ListScreen({ state, name, title, info }: ListScreenProps) {
-  const { columns } = state.size;
-  const height = useRowsInSight(state, name, listRows(state, name));
-  // Screen readers get whole rows from the list, so leave out the details.
-  const spoken = useIsScreenReaderEnabled();
-  return (
-    <Box flexDirection="column">
-      <Heading title={title} info={[...info, ...filterSpans(state, name)]} width={columns} active />
-      <TableView state={state} name={name} width={columns} height={height} active />
-      {isDetailed(name) && !spoken ? <Selected state={state} name={name} /> : null}
-    </Box>
-  );
-}
-
-export function Members({ state }: ScreenProps) {
-  const known = configurationOf(state);
+export function Members({ pane, facts }: Props<{ facts: Facts }>) {
+  const known = configurationOf(facts);
   const info =
     known === null
       ? 'no controller reports the members'
       : `${plural(known.configuration.voters.length, 'voter')}, according to ${known.by.status.node}`;
-  return <ListScreen state={state} name="members" title="Controllers" info={[{ text: info, tone: 'dim' }]} />;
+  return <ListScreen pane={pane} title="Controllers" info={[{ text: info, tone: 'dim' }]} />;
 }
 
-export function Routers({ state }: ScreenProps) {
-  return <ListScreen state={state} name="routers" title="Routers" info={routersInfo(state)} />;
+export function Routers({ pane, facts, routers }: Props<{ facts: Facts; routers: RouterData }>) {
+  return <ListScreen pane={pane} title="Routers" info={routersInfo(facts, routers)} />;
 }
 
-export function Changes({ state }: ScreenProps) {
-  const { of } = state.changes;
+export function Changes({ pane, changes }: Props<{ changes: ChangeList }>) {
+  const { of } = changes;
   const title = of === null ? 'Changes of the model' : `Changes of ${of.kind} ${of.name}`;
-  return <ListScreen state={state} name="changes" title={title} info={changesInfo(state)} />;
+  return <ListScreen pane={pane} title={title} info={changesInfo(useViewport(), changes)} />;
 }
 
-function changesInfo(state: State): Spans {
-  const { readAt, error, more, forgotten } = state.changes;
+function changesInfo(viewport: Viewport, { readAt, error, more, forgotten }: ChangeList): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
   const reach = more ? 'only the newest' : `all after ${formatPosition(forgotten)}`;
-  return [{ text: reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(state, readAt, error.message))];
+  return [{ text: reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(viewport, readAt, error.message))];
 }
 
-export function Events({ state }: ScreenProps) {
-  const { rows, heard } = state.events;
-  const kept = `${formatCount(heard)} heard, ${formatCount(rows.length)} kept, newest first`;
-  return (
-    <ListScreen
-      state={state}
-      name="events"
-      title="Events"
-      info={[{ text: kept, tone: 'dim' }, ...pausedSpans(state)]}
-    />
-  );
+export function Events({ pane, events }: Props<{ events: EventData }>) {
+  const kept = `${formatCount(events.heard)} heard, ${formatCount(events.rows.length)} kept, newest first`;
+  return <ListScreen pane={pane} title="Events" info={[{ text: kept, tone: 'dim' }, ...pausedSpans(events)]} />;
 }
 
-export function History({ state }: ScreenProps) {
-  const { keptSince, error } = state.history;
-  const info: Spans = [
-    { text: plural(knownIncidents(state).length, 'incident'), tone: 'dim' },
-    ...(keptSince === null ? [] : [{ text: `, kept since ${formatTime(keptSince)}`, tone: 'dim' as const }]),
-    ...(error === null ? [] : [{ text: `  ${glyphs.warn} ${error.message}`, tone: 'warn' as const }]),
-  ];
-  return <ListScreen state={state} name="history" title="History" info={info} />;
-}
-
-function pausedSpans(state: State): Spans {
-  const { paused, rows } = state.events;
+function pausedSpans({ paused, rows }: EventData): Spans {
   if (paused === null) return [];
   const first = paused[0]?.key;
   const since = first === undefined ? rows.length : rows.findIndex((row) => row.key === first);
@@ -99,64 +58,62 @@ function pausedSpans(state: State): Spans {
   return [{ text: `  ${glyphs.warn} paused, ${count} new`, tone: 'warn' }];
 }
 
-export function Operations({ state }: ScreenProps) {
-  const { readAt, error, byId } = state.operations;
+/** The history with all its events, or only its incidents. */
+export function History({ pane, title, history }: Props<{ title: string; history: HistoryData }>) {
+  const { keptSince, error } = history;
+  const info: Spans = [
+    { text: plural(knownIncidents({ history }).length, 'incident'), tone: 'dim' },
+    ...(keptSince === null ? [] : [{ text: `, kept since ${formatTime(keptSince)}`, tone: 'dim' as const }]),
+    ...(error === null ? [] : [{ text: `  ${glyphs.warn} ${error.message}`, tone: 'warn' as const }]),
+  ];
+  return <ListScreen pane={pane} title={title} info={info} />;
+}
+
+export function Operations({ pane, operations, connected }: Props<{ operations: OperationData; connected: boolean }>) {
+  const { now } = useViewport();
+  const { readAt, error, byId } = operations;
   const running = [...byId.values()].filter((each) => each.operation.finishedAt === null).length;
   const info: Span[] = [
     { text: `${formatCount(byId.size)} known, ${formatCount(running)} running`, tone: running > 0 ? 'info' : 'dim' },
   ];
   // While connected, the console hears of each step of an operation, so an age would say nothing.
-  if (error !== null || !state.connection.up) {
-    const age = readAt === null ? 'never read' : `read ${formatDuration(state.now - readAt)} ago`;
+  if (error !== null || !connected) {
+    const age = readAt === null ? 'never read' : `read ${formatDuration(now - readAt)} ago`;
     info.push({ text: `  ${glyphs.warn} ${age}${error === null ? '' : `: ${error.message}`}`, tone: 'warn' });
   }
-  return <ListScreen state={state} name="operations" title="Operations" info={info} />;
+  return <ListScreen pane={pane} title="Operations" info={info} />;
 }
 
-export function Backups({ state }: ScreenProps) {
-  const planned = [...state.nodes.values()].filter(({ status }) => status.backup !== null);
-  const failed = planned.filter(({ status }) => status.backup?.failure != null).length;
-  const info: Spans =
-    planned.length === 0
-      ? [{ text: 'no controller makes backups: quorate node --backup-every 1h', tone: 'warn' }]
-      : [
-          { text: `${plural(planned.length, 'controller')} make backups`, tone: 'dim' },
-          ...(failed > 0 ? [{ text: `  ${glyphs.bad} ${failed} failed`, tone: 'bad' as const }] : []),
-        ];
-  const { columns } = state.size;
-  const height = useRowsInSight(state, 'backups', listRows(state, 'backups'));
+export function Backups({ pane, schedules, facts, snapshots }: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData }>) {
+  const { width, now, keyOf } = useViewport();
+  const info = schedulesInfo(facts);
+  const height = useRowsInSight(schedules.list, schedules.height);
+  const more = moreSpans(schedules.list, height, keyOf('screen-2'), width - roomTaken('Schedules', info));
   return (
     <Box flexDirection="column">
-      <Heading
-        title="Schedules"
-        info={[...info, ...moreSpans(state, 'backups', height, 2, columns - roomTaken('Schedules', info))]}
-        width={columns}
-      />
-      <TableView state={state} name="backups" width={columns} height={height} active={false} />
-      <Line spans={[]} width={columns} />
-      <ListScreen state={state} name="snapshots" title="Snapshots" info={snapshotsInfo(state)} />
+      <Heading title="Schedules" info={[...info, ...more]} width={width} />
+      <TableView list={schedules.list} width={width} height={height} active={false} />
+      <Line spans={[]} width={width} />
+      <ListScreen pane={pane} title="Snapshots" info={snapshotsInfo(snapshots, now)} />
     </Box>
   );
 }
 
-export function Contexts({ state }: ScreenProps) {
-  const { context, from } = state.origin;
-  const info = `this is cluster ${state.cluster}, from ${from}`;
-  return (
-    <ListScreen
-      state={state}
-      name="contexts"
-      title="Contexts"
-      info={[{ text: context === null ? info : `${keyHere(state, 'enter')} switches to one; ${info}`, tone: 'dim' }]}
-    />
-  );
+function schedulesInfo({ nodes }: Facts): Spans {
+  const planned = [...nodes.values()].filter(({ status }) => status.backup !== null);
+  if (planned.length === 0)
+    return [{ text: 'no controller makes backups: quorate node --backup-every 1h', tone: 'warn' }];
+  const failed = planned.filter(({ status }) => status.backup?.failure != null).length;
+  return [
+    { text: `${plural(planned.length, 'controller')} make backups`, tone: 'dim' },
+    ...(failed > 0 ? [{ text: `  ${glyphs.bad} ${failed} failed`, tone: 'bad' as const }] : []),
+  ];
 }
 
-function snapshotsInfo(state: State): Spans {
-  const { byNode, readAt } = state.snapshots;
+function snapshotsInfo({ byNode, readAt }: SnapshotData, now: number): Spans {
   const silent = [...byNode].filter(([, { error }]) => error !== null).map(([node]) => node);
   // This list is read only every few seconds, so its age is always shown instead of appearing and disappearing.
-  const age = readAt === null ? '' : `, read ${formatAge(state.now - readAt)} ago`;
+  const age = readAt === null ? '' : `, read ${formatAge(now - readAt)} ago`;
   return [
     { text: `on ${plural(byNode.size, 'controller')}${age}`, tone: 'dim' },
     ...(silent.length > 0
@@ -165,37 +122,39 @@ function snapshotsInfo(state: State): Spans {
   ];
 }
 
-export function Model({ state }: ScreenProps) {
-  const { columns } = state.size;
+export function Contexts({ pane, cluster, origin }: Props<{ cluster: string; origin: Origin }>) {
+  const { keyOf } = useViewport();
+  const here = `this is cluster ${cluster}, from ${origin.from}`;
+  const info = origin.context === null ? here : `${keyOf('enter')} switches to one; ${here}`;
+  return <ListScreen pane={pane} title="Contexts" info={[{ text: info, tone: 'dim' }]} />;
+}
+
+export function Model({ pane, model, kinds }: Props<{ model: ModelData; kinds: readonly KindCount[] }>) {
+  const viewport = useViewport();
   return (
     <Box flexDirection="column">
-      <Line spans={kindTabs(state)} width={columns} />
-      <Line spans={[]} width={columns} />
-      <ListScreen state={state} name="model" title={state.model.kind} info={modelInfo(state)} />
+      <Line spans={kindTabs(kinds, model.kind)} width={viewport.width} />
+      <Line spans={[]} width={viewport.width} />
+      <ListScreen pane={pane} title={model.kind} info={modelInfo(viewport, model)} />
     </Box>
   );
 }
 
-function modelInfo(state: State): Spans {
-  const { readAt, error, position, more } = state.model;
+function modelInfo(viewport: Viewport, { readAt, error, position, more }: ModelData): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
+  const cut = `  ${glyphs.warn} only the first ${formatCount(entitiesMax)}; narrow with ${viewport.keyOf('filter')}`;
   return [
     { text: `at ${formatPosition(position)}`, tone: 'dim' },
-    ...(more
-      ? [{ text: `  ${glyphs.warn} only the first ${formatCount(entitiesMax)}; narrow with /`, tone: 'warn' as const }]
-      : []),
-    ...ageSpans(state, readAt, error?.message ?? null),
+    ...(more ? [{ text: cut, tone: 'warn' as const }] : []),
+    ...ageSpans(viewport, readAt, error?.message ?? null),
   ];
 }
 
-function kindTabs(state: State): Spans {
-  return kindsOf(state).flatMap(({ kind, count }): Span[] => {
-    const chosen = kind === state.model.kind;
-    return [
-      { text: chosen ? ' ▸' : '  ', tone: 'accent' },
-      { text: kind, tone: chosen ? 'heading' : 'plain' },
-      { text: ` ${count === null ? '-' : formatCount(count)} `, tone: 'dim' },
-    ];
-  });
+function kindTabs(kinds: readonly KindCount[], chosen: string): Spans {
+  return kinds.flatMap(({ kind, count }): Span[] => [
+    { text: kind === chosen ? ' ▸' : '  ', tone: 'accent' },
+    { text: kind, tone: kind === chosen ? 'heading' : 'plain' },
+    { text: ` ${count === null ? '-' : formatCount(count)} `, tone: 'dim' },
+  ]);
 }

@@ -2,31 +2,28 @@
 import { Box } from 'ink';
 import { contextTitles, type KeyContext, type Keymap, keyLabel } from '../keys.js';
 import { cells, fitted, wrap } from '../presentation/text.js';
-import { type Command, findCommand } from '../state/actions/commands.js';
-import { mendsMax } from '../state/actions/quick-fixes.js';
-import { contextsOf } from '../state/input/keys.js';
+import { type Command, shownTitle } from '../state/commands/command.js';
 import { screenTitles } from '../state/input/navigation.js';
-import { paletteCommands } from '../state/input/overlay-input.js';
-import { bodyRows } from '../state/layout.js';
+import type { TextInput } from '../state/input/text-input.js';
 import { topOf } from '../state/lists/rows.js';
-import type { Overlay } from '../state/overlays.js';
-import { placeOf, type State, withView } from '../state/state.js';
+import type { ScreenName } from '../state/state.js';
+import { useViewport } from './components/viewport.js';
 import { glyphs } from '../theme.js';
 import { inputSpans } from './components/frame.js';
 import { headingSpans } from './components/heading.js';
 import { Line, type Spans } from './components/line.js';
 import { sentenceLines, TextScreen } from './text.js';
 
-export function Help({
-  state,
-  overlay,
-}: {
-  readonly state: State;
-  readonly overlay: Extract<Overlay, { kind: 'help' }>;
-}) {
-  const { columns } = state.size;
-  const beneath = withView(state, { overlay: null });
-  const { screen } = placeOf(state);
+interface HelpProps {
+  readonly keymap: Keymap;
+  /** The screen beneath the help, and the contexts in which its keys are looked up. */
+  readonly screen: ScreenName;
+  readonly contexts: readonly KeyContext[];
+  readonly top: number;
+}
+
+export function Help({ keymap, screen, contexts, top }: HelpProps) {
+  const { width: columns, keyOf } = useViewport();
   const title = headingSpans({
     title: `Help: ${screenTitles[screen]}`,
     info: [{ text: 'Keys on this screen', tone: 'dim' }],
@@ -34,16 +31,16 @@ export function Help({
   });
   const intro = sentenceLines(
     ' ',
-    'No single key changes the cluster. Start a change with a command (:join n4, :remove n3, :transfer n2) or from the actions of a controller (a). It shows its checks first, and asks you to type a name.',
+    `No single key changes the cluster. Start a change with a command (:join n4, :remove n3, :transfer n2) or from the actions of a controller (${keyOf('actions')}). It shows its checks first, and asks you to type a confirmation.`,
     columns,
     'dim',
   );
   const half = Math.floor(columns / 2);
   const across = half >= helpWidthMin;
   const width = across ? half : columns;
-  const sections = contextsOf(beneath).map((context) => contextLines(state.keymap, context, width));
+  const sections = contexts.map((context) => contextLines(keymap, context, width));
   const lines = across ? beside(sections, width) : sections.flat();
-  return <TextScreen lines={[title, ...intro, [], ...lines]} top={overlay.top} />;
+  return <TextScreen lines={[title, ...intro, [], ...lines]} top={top} />;
 }
 
 const helpWidthMin = 58;
@@ -79,21 +76,21 @@ function beside(sections: readonly (readonly Spans[])[], width: number): readonl
   });
 }
 
-export function Palette({
-  state,
-  overlay,
-}: {
-  readonly state: State;
-  readonly overlay: Extract<Overlay, { kind: 'palette' }>;
-}) {
-  const { columns } = state.size;
-  const found = paletteCommands(state, overlay.input.text);
-  const height = bodyRows(state) - 3;
-  const index = Math.min(overlay.index, Math.max(0, found.length - 1));
+interface PaletteProps {
+  readonly input: TextInput;
+  /** The commands that match the input, best first. */
+  readonly found: readonly Command[];
+  readonly cursor: number;
+}
+
+export function Palette({ input, found, cursor }: PaletteProps) {
+  const { width: columns, height: body } = useViewport();
+  const height = body - 3;
+  const index = Math.min(cursor, Math.max(0, found.length - 1));
   const top = topOf(0, index, found.length, height);
   return (
     <Box flexDirection="column" aria-role="listbox">
-      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(overlay.input)]} width={columns} />
+      <Line spans={[{ text: ' :', tone: 'key' }, ...inputSpans(input)]} width={columns} />
       <Line spans={[{ text: '─'.repeat(columns), tone: 'rule' }]} width={columns} />
       {found.length === 0 ? <Line spans={[{ text: '  No command matches.', tone: 'dim' }]} width={columns} /> : null}
       {found.slice(top, top + height).map((command, offset) => (
@@ -108,36 +105,42 @@ export function Palette({
   );
 }
 
-export function Menu({
-  state,
-  overlay,
-}: {
-  readonly state: State;
-  readonly overlay: Extract<Overlay, { kind: 'menu' }>;
-}) {
-  const { columns } = state.size;
-  const titles = overlay.commands.map((id) => cells(findCommand(state, id)?.title ?? ''));
+export interface MenuEntry {
+  readonly id: string;
+  readonly digit: number | null;
+  /** Null if the command no longer exists, because the cluster has changed since the menu was opened. */
+  readonly command: Command | null;
+}
+
+interface MenuProps {
+  readonly title: string;
+  readonly entries: readonly MenuEntry[];
+  readonly cursor: number;
+}
+
+export function Menu({ title, entries, cursor }: MenuProps) {
+  const { width: columns } = useViewport();
+  const titles = entries.map(({ command }) => (command === null ? 0 : cells(shownTitle(command))));
   const titleWidth = Math.min(columns - wordsWidthMin, Math.max(paletteTitleWidth(columns - 2), ...titles));
   return (
     <Box flexDirection="column" aria-role="menu">
       <Line
         spans={headingSpans({
-          title: overlay.title,
+          title,
           info: [{ text: 'choose an action', tone: 'dim' }],
           width: columns,
         })}
         width={columns}
       />
-      {overlay.commands.map((id, index) => {
-        const command = findCommand(state, id);
+      {entries.map(({ id, digit, command }, index) => {
         const spans: Spans =
           command === null
             ? [{ text: `  ${id}: no longer possible`, tone: 'dim' }]
             : [
-                { text: index < mendsMax ? ` ${index + 1}` : '  ', tone: 'key' },
-                ...commandSpans(command, index === overlay.index, titleWidth),
+                { text: ` ${digit ?? ' '}`, tone: 'key' },
+                ...commandSpans(command, index === cursor, titleWidth),
               ];
-        return <Line key={id} spans={spans} width={columns} selected={index === overlay.index} />;
+        return <Line key={id} spans={spans} width={columns} selected={index === cursor} />;
       })}
     </Box>
   );
@@ -156,7 +159,7 @@ function commandSpans(command: Command, selected: boolean, titleWidth: number): 
   const { blocked } = command;
   return [
     { text: selected ? '▸ ' : '  ', tone: 'accent' },
-    { text: fitted(command.title, titleWidth), tone: blocked === null ? 'plain' : 'dim' },
+    { text: fitted(shownTitle(command), titleWidth), tone: blocked === null ? 'plain' : 'dim' },
     blocked === null ? { text: `  ${command.id}`, tone: 'dim' } : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
   ];
 }

@@ -1,14 +1,16 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messaging/health/members.js';
-import { keyFor } from '../keys.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
-import { type Mend, mendsOf } from '../state/actions/quick-fixes.js';
-import { lastIncidentOf } from '../state/data/history.js';
+import type { Mend } from '../state/actions/quick-fixes.js';
+import type { LastIncident } from '../state/data/history.js';
+import type { ShownList } from '../state/lists/shown-list.js';
+import { mendSpans } from './attention.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { newest, slots } from '../state/data/series.js';
-import { type OverviewLayout, overviewLayoutOf, reasonTexts } from '../state/layout.js';
+import { type OverviewLayout, reasonTexts } from '../state/layout.js';
 import { staleAfterMs } from '../state/limits.js';
-import type { State } from '../state/state.js';
+import type { EventData, Facts, RouterData, View } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { justify, Line, type Span, type Spans } from './components/line.js';
@@ -18,36 +20,55 @@ import { moreSpans, TableView, useRowsInSight } from './components/table.js';
 
 const gapColumns = 3;
 
-export function Overview({ state }: { readonly state: State }) {
-  const { columns } = state.size;
-  const layout = overviewLayoutOf(state);
+type PanelName = View['panel'];
+
+export interface OverviewData {
+  readonly layout: OverviewLayout;
+  readonly mends: readonly Mend[];
+  readonly lists: Readonly<Record<PanelName, ShownList>>;
+  /** The panel with the cursor. */
+  readonly panel: PanelName;
+  readonly routers: RouterData;
+  readonly events: EventData;
+  readonly lastIncident: LastIncident | null;
+}
+
+export function Overview({ facts, data }: { readonly facts: Facts; readonly data: OverviewData }) {
+  const viewport = useViewport();
+  const columns = viewport.width;
+  const { layout, lists, events } = data;
   // Screen readers would repeat the constantly changing rates; the metrics screen has them.
   const spoken = useIsScreenReaderEnabled();
   const ratesWidth = layout.ratesPanel ? Math.floor(columns / 3) : 0;
   const membersWidth = layout.ratesPanel ? columns - ratesWidth - gapColumns : columns;
+  const rates = ratesOf(facts, events);
+  const infos = { members: membersInfo(facts), routers: routersInfo(facts, data.routers), events: eventsInfo(events) };
+  const panel = (name: PanelName, width: number, height: number, titles = true) => (
+    <Panel name={name} list={lists[name]} info={infos[name]} active={data.panel === name} width={width} height={height} titles={titles} />
+  );
   return (
     <Box flexDirection="column">
-      <Attention state={state} layout={layout} />
+      <Reasons mends={data.mends} layout={layout} />
       <Box gap={gapColumns}>
-        <Panel state={state} panel="members" width={membersWidth} height={layout.membersHeight} />
+        {panel('members', membersWidth, layout.membersHeight)}
         {layout.ratesPanel && !spoken ? (
-          <RatesPanel state={state} width={ratesWidth} height={layout.membersHeight + 2} />
+          <RatesPanel rates={rates} latency={latencySpans(facts)} width={ratesWidth} height={layout.membersHeight + 2} />
         ) : null}
       </Box>
-      <Line spans={incidentSpans(state)} width={columns} />
+      <Line spans={incidentSpans(viewport, data.lastIncident)} width={columns} />
       {layout.ratesPanel || spoken ? null : (
-        <Lines lines={[ratesSpans(state, columns), []]} width={columns} height={2} />
+        <Lines lines={[ratesSpans(rates, latencySpans(facts), columns), []]} width={columns} height={2} />
       )}
       {layout.beside ? (
         <Box gap={gapColumns}>
-          <Panel state={state} panel="routers" width={Math.floor((columns - gapColumns) / 2)} height={layout.routers} />
-          <Panel state={state} panel="events" width={Math.ceil((columns - gapColumns) / 2)} height={layout.events} />
+          {panel('routers', Math.floor((columns - gapColumns) / 2), layout.routers)}
+          {panel('events', Math.ceil((columns - gapColumns) / 2), layout.events)}
         </Box>
       ) : (
         <>
-          <Panel state={state} panel="routers" width={columns} height={layout.routers} />
+          {panel('routers', columns, layout.routers)}
           <Line spans={[]} width={columns} />
-          <Panel state={state} panel="events" width={columns} height={layout.events} titles={false} />
+          {panel('events', columns, layout.events, false)}
         </>
       )}
     </Box>
@@ -55,38 +76,28 @@ export function Overview({ state }: { readonly state: State }) {
 }
 
 interface PanelProps {
-  readonly state: State;
-  readonly panel: State['view']['panel'];
+  readonly name: PanelName;
+  readonly list: ShownList;
+  readonly info: Spans;
+  readonly active: boolean;
   readonly width: number;
   /** Number of list rows; 0 shows only the heading. */
   readonly height: number;
-  readonly titles?: boolean;
+  readonly titles: boolean;
 }
 
 const panelTitles = { members: 'Controllers', routers: 'Routers', events: 'Events' } as const;
-/** Number of the screen that shows the whole list. */
-const panelScreens = { members: 2, routers: 3, events: 5 } as const;
-const panelInfos = { members: membersInfo, routers: routersInfo, events: eventsInfo } as const;
+/** The action that opens the screen with the whole list. */
+const panelScreens = { members: 'screen-2', routers: 'screen-3', events: 'screen-5' } as const;
 
-function Panel({ state, panel, width, height, titles = true }: PanelProps) {
-  const active = state.view.panel === panel;
-  const info = panelInfos[panel](state);
-  const room = width - roomTaken(panelTitles[panel], info);
-  const rows = useRowsInSight(state, `overview.${panel}`, height);
-  const more = moreSpans(state, `overview.${panel}`, rows, panelScreens[panel], room);
+function Panel({ name, list, info, active, width, height, titles }: PanelProps) {
+  const { keyOf } = useViewport();
+  const rows = useRowsInSight(list, height);
+  const more = moreSpans(list, rows, keyOf(panelScreens[name]), width - roomTaken(panelTitles[name], info));
   return (
     <Box flexDirection="column" width={width}>
-      <Heading title={panelTitles[panel]} info={[...info, ...more]} width={width} active={active} />
-      {height > 0 ? (
-        <TableView
-          state={state}
-          name={`overview.${panel}`}
-          width={width}
-          height={rows}
-          titles={titles}
-          active={active}
-        />
-      ) : null}
+      <Heading title={panelTitles[name]} info={[...info, ...more]} width={width} active={active} />
+      {height > 0 ? <TableView list={list} width={width} height={rows} titles={titles} active={active} /> : null}
     </Box>
   );
 }
@@ -94,20 +105,20 @@ function Panel({ state, panel, width, height, titles = true }: PanelProps) {
 /** Wide enough that nothing is cut for screen readers. */
 const spokenWidth = 1_000;
 
-function Attention({ state, layout }: { readonly state: State; readonly layout: OverviewLayout }) {
+function Reasons({ mends, layout }: { readonly mends: readonly Mend[]; readonly layout: OverviewLayout }) {
+  const viewport = useViewport();
   const spoken = useIsScreenReaderEnabled();
-  const width = spoken ? spokenWidth : state.size.columns;
+  const width = spoken ? spokenWidth : viewport.width;
   if (layout.reasons === 0) return null;
-  const mends = mendsOf(state);
   const hidden = mends.length - layout.reasons;
-  const texts = mends.slice(0, layout.reasons).flatMap((mend) => reasonLines(state, mend, width));
+  const texts = mends.slice(0, layout.reasons).flatMap((mend) => reasonLines(viewport, mend, width));
   const more: Spans[] =
     hidden === 0
       ? []
       : [
           [
             { text: `   … ${formatCount(hidden)} more (key `, tone: 'dim' },
-            { text: keyFor(state.keymap, 'screen-7'), tone: 'key' },
+            { text: viewport.keyOf('screen-7'), tone: 'key' },
             { text: ')', tone: 'dim' },
           ],
         ];
@@ -115,7 +126,7 @@ function Attention({ state, layout }: { readonly state: State; readonly layout: 
   return <Lines lines={lines} width={width} height={lines.length} />;
 }
 
-function reasonLines(state: State, { reason, number }: Mend, width: number): readonly Spans[] {
+function reasonLines(viewport: Viewport, { reason, number }: Mend, width: number): readonly Spans[] {
   const { sentence, remedy } = reasonTexts(reason, width);
   const tone = reason.level === 'info' ? 'plain' : reason.level;
   return [
@@ -125,23 +136,17 @@ function reasonLines(state: State, { reason, number }: Mend, width: number): rea
         { text: ` ${glyphs[reason.level]} `, tone: reason.level },
         { text, tone },
       ];
-      return justify(first, mendSpans(state, number), width);
+      return justify(first, mendSpans(viewport, number), width);
     }),
     ...remedy.map((text): Spans => [{ text: `   ${text}`, tone: 'dim' }]),
   ];
 }
 
-/** Keys of the remedy: the menu, and the command's number in it. */
-export function mendSpans({ keymap }: State, number: number | null): Spans {
-  return number === null ? [] : [{ text: ` ${keyFor(keymap, 'mend')}${number} `, tone: 'key' }];
-}
-
 /** The last incident and how it ended, in the line below the controllers, which is empty otherwise. */
-function incidentSpans(state: State): Spans {
-  const last = lastIncidentOf(state);
+function incidentSpans({ keyOf }: Viewport, last: LastIncident | null): Spans {
   if (last === null) return [];
   const tone = last.lasts ? 'warn' : 'dim';
-  const key = keyFor(state.keymap, 'history');
+  const key = keyOf('history');
   const hint: Spans = [
     { text: ' (key ', tone },
     { text: key, tone: 'key' },
@@ -150,14 +155,14 @@ function incidentSpans(state: State): Spans {
   return [{ text: ` ${last.text}`, tone }, ...(key === '' ? [] : hint)];
 }
 
-function membersInfo(state: State): Spans {
-  const rows = membersOf(state);
-  const configuration = configurationOf(state)?.configuration;
+function membersInfo(facts: Facts): Spans {
+  const rows = membersOf(facts);
+  const configuration = configurationOf(facts)?.configuration;
   const learners = configuration?.learners.length ?? 0;
   const blank = rows.filter(
     (row) => row.membership === 'none' && row.record?.status.state === 'blank' && !row.silent,
   ).length;
-  const leader = leaderOf(state);
+  const leader = leaderOf(facts);
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone' && !row.silent).length;
   const parts = [
     ...(configuration === undefined ? [] : [plural(configuration.voters.length, 'voter')]),
@@ -173,11 +178,10 @@ function membersInfo(state: State): Spans {
   ];
 }
 
-export function routersInfo(state: State): Spans {
-  const { views, readAt, error } = state.routers;
+export function routersInfo(facts: Facts, { views, readAt, error }: RouterData): Spans {
   if (readAt === null) {
     if (error !== null) return [{ text: `${glyphs.warn} ${error.message}`, tone: 'warn' }];
-    const routers = leaderOf(state)?.record.status.routers;
+    const routers = leaderOf(facts)?.record.status.routers;
     return routers === undefined
       ? []
       : [{ text: `${formatCount(routers.online)} of ${formatCount(routers.known)} online`, tone: 'dim' }];
@@ -191,7 +195,7 @@ export function routersInfo(state: State): Spans {
     },
   ];
   if (refused > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(refused)} refused`, tone: 'bad' });
-  return [...counts, ...ageSpans(state, readAt, error?.message ?? null)];
+  return [...counts, ...ageSpans(facts, readAt, error?.message ?? null)];
 }
 
 interface RouterCounts {
@@ -201,9 +205,9 @@ interface RouterCounts {
 }
 
 /** Caches the counts for each list that was read, so that they are not repeated for every frame. */
-const routerCounts = new WeakMap<State['routers']['views'], RouterCounts>();
+const routerCounts = new WeakMap<RouterData['views'], RouterCounts>();
 
-function countRouters(views: State['routers']['views']): RouterCounts {
+function countRouters(views: RouterData['views']): RouterCounts {
   const known = routerCounts.get(views);
   if (known !== undefined) return known;
   const counts = {
@@ -222,8 +226,7 @@ export function ageSpans({ now }: { readonly now: number }, readAt: number, prob
   return [{ text: `  ${formatDuration(age)} old${problem === null ? '' : `: ${problem}`}`, tone: 'warn' }];
 }
 
-function eventsInfo(state: State): Spans {
-  const { rows } = state.events;
+function eventsInfo({ rows }: EventData): Spans {
   return rows.length === 0 ? [] : [{ text: `newest first, ${formatCount(rows.length)} kept`, tone: 'dim' }];
 }
 
@@ -233,19 +236,18 @@ interface Rate {
   readonly now: number | null;
 }
 
-function ratesOf(state: State): readonly Rate[] {
+function ratesOf(facts: Facts, { perSecond }: EventData): readonly Rate[] {
   // The current second is incomplete, so show the one before as the newest.
-  const second = Math.floor(state.now / 1_000) - 1;
-  const commits = state.nodes.get(lastLeaderOf(state)?.record.status.node ?? '')?.measured.series.commits ?? [];
-  const { perSecond } = state.events;
+  const second = Math.floor(facts.now / 1_000) - 1;
+  const commits = facts.nodes.get(lastLeaderOf(facts)?.record.status.node ?? '')?.measured.series.commits ?? [];
   return [
     { title: 'Commits/s', values: (count) => slots(commits, second, count), now: newest(commits, second) },
     { title: 'Events/s', values: (count) => slots(perSecond, second, count), now: newest(perSecond, second) },
   ];
 }
 
-function latencySpans(state: State): Spans {
-  const latency = leaderOf(state)?.record.status.latency;
+function latencySpans(facts: Facts): Spans {
+  const latency = leaderOf(facts)?.record.status.latency;
   return [
     { text: 'Commit p50 ', tone: 'dim' },
     { text: formatLatency(latency?.commitP50Ms ?? null) },
@@ -258,29 +260,28 @@ function latencySpans(state: State): Spans {
 const ratesTextWidth = 70;
 
 /** All rates in one row, each as a small chart with its newest value. */
-function ratesSpans(state: State, width: number): Spans {
+function ratesSpans(rates: readonly Rate[], latency: Spans, width: number): Spans {
   const points = Math.min(60, Math.max(5, Math.floor((width - ratesTextWidth) / 2)));
-  const left = ratesOf(state)
+  const left = rates
     .slice(0, width < 80 ? 1 : undefined)
     .flatMap((rate): Span[] => [
       { text: ` ${rate.title} `, tone: 'dim' },
       { text: sparkline(rate.values(points)), tone: 'chart' },
       { text: ` ${rate.now === null ? '-' : formatRate(rate.now)}`.padEnd(8) },
     ]);
-  return justify(left, latencySpans(state), width);
+  return justify(left, latency, width);
 }
 
-function RatesPanel({
-  state,
-  width,
-  height,
-}: {
-  readonly state: State;
+interface RatesProps {
+  readonly rates: readonly Rate[];
+  readonly latency: Spans;
   readonly width: number;
   readonly height: number;
-}) {
+}
+
+function RatesPanel({ rates, latency, width, height }: RatesProps) {
   const rows = Math.max(1, Math.floor((height - 3) / 2) - 1);
-  const lines = ratesOf(state).flatMap((rate): readonly Spans[] => [
+  const lines = rates.flatMap((rate): readonly Spans[] => [
     justify(
       [{ text: rate.title, tone: 'dim' }],
       [{ text: rate.now === null ? '-' : formatRate(rate.now), tone: 'strong' }],
@@ -291,7 +292,7 @@ function RatesPanel({
   return (
     <Box flexDirection="column" width={width}>
       <Heading title="Rates" info={[{ text: `the last ${width} seconds`, tone: 'dim' }]} width={width} />
-      <Lines lines={[...lines, [], latencySpans(state)]} width={width} height={height - 1} />
+      <Lines lines={[...lines, [], latency]} width={width} height={height - 1} />
     </Box>
   );
 }

@@ -52,13 +52,20 @@ export type WorkflowPhase =
       readonly error: WireError | null;
     };
 
+export interface MenuItem {
+  /** Id of the command. */
+  readonly command: string;
+  /** The key that chooses it; null: it is chosen with the cursor. */
+  readonly digit: number | null;
+}
+
 export type Overlay =
   | ChangeOverlay
   | UndoOverlay
   | PreparingOverlay
   | { readonly kind: 'help'; readonly top: number }
   | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }
-  | { readonly kind: 'menu'; readonly title: string; readonly commands: readonly string[]; readonly index: number }
+  | { readonly kind: 'menu'; readonly title: string; readonly items: readonly MenuItem[]; readonly index: number }
   | {
       readonly kind: 'workflow';
       /** Distinguishes answers for this dialog from those for a closed one. */

@@ -4,7 +4,7 @@
  */
 
 import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';
-import { takeSnapshotAnswer } from './actions/commands.js';
+import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';

@@ -3,7 +3,7 @@
  * leaves out only what makes no sense; the leader's checks decide whether a workflow may run.
  */
 
-import { isFresh, leaderOf, type MemberRow, membersOf } from '../../../messaging/health/members.js';
+import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { WorkflowParameters } from '../../../messaging/index.js';
 import type { State } from '../state.js';
 
@@ -34,9 +34,16 @@ export function offersOf(state: State): readonly Offer[] {
 
 /** The reason why no change at all is possible now; null if changes are possible. */
 export function barredBy(state: State): string | null {
-  if (state.locked) return 'the console is locked; :unlock first';
+  const withheld = withheldBy(state);
+  if (withheld !== null) return withheld;
   if (!state.connection.up) return 'the console is cut off from NATS';
   return leaderOf(state) === null && !servesAlone(state) ? 'no leader is heard' : null;
+}
+
+/** The reason why this operator may change nothing, whatever the state of the cluster; null if there is none. */
+export function withheldBy({ readOnly, locked, operator }: State): string | null {
+  if (readOnly) return `${operator} has read-only access`;
+  return locked ? 'the console is locked; :unlock first' : null;
 }
 
 /** A standalone controller accepts changes without a leader. */
@@ -80,10 +87,6 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
   else if (rows.some((each) => each.leads) && membership === 'voter' && !row.silent) offers.unshift(transfer);
   return offers;
 }
-
-/** A controller that `join` and `replace` can use. */
-export const mayJoin = (row: MemberRow): boolean =>
-  row.membership === 'none' && row.record?.status.state === 'blank' && !row.silent;
 
 function joinOffer(row: MemberRow): Offer {
   const { id } = row;

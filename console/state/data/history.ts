@@ -105,8 +105,14 @@ function rowOfIncident(incident: Incident): IncidentRow {
   };
 }
 
-/** `Last incident: 2 h ago, leader lost, 1.2 s, ended`; null if none is known. */
-export function lastIncidentOf(state: State): { readonly text: string; readonly lasts: boolean } | null {
+export interface LastIncident {
+  /** For example `Last incident: 2 h ago, leader lost, 1.2 s, ended`. */
+  readonly text: string;
+  readonly lasts: boolean;
+}
+
+/** Null if no incident is known. */
+export function lastIncidentOf(state: State): LastIncident | null {
   const [incident] = knownIncidents(state);
   if (incident === undefined) return null;
   const { now } = state;

@@ -12,8 +12,14 @@ import { type ModelData, mayAsk, placeOf, type State } from '../state.js';
 
 const wellKnownKinds = ['router', 'service', 'identity', 'policy'];
 
+export interface KindCount {
+  readonly kind: string;
+  /** Null while no controller has reported it. */
+  readonly count: number | null;
+}
+
 /** The known kinds, followed by others that the controllers report. */
-export function kindsOf(state: State): readonly { readonly kind: string; readonly count: number | null }[] {
+export function kindsOf(state: State): readonly KindCount[] {
   const counts = new Map<string, number>();
   let newest = -1;
   for (const { status } of state.nodes.values()) {
@@ -52,7 +58,7 @@ export function readModel(state: State): Step<State> {
 }
 
 /** Text of a kind's tab above the list of entities. */
-export function kindTabText({ kind, count }: { readonly kind: string; readonly count: number | null }): string {
+export function kindTabText({ kind, count }: KindCount): string {
   return `  ${kind} ${count === null ? '-' : formatCount(count)} `;
 }
 

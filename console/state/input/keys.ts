@@ -1,16 +1,9 @@
 /** Handles keys. The key table maps a key to an action; this file carries the action out on the current screen. */
 import { type Action, type KeyContext, keyFor, keysIn } from '../../keys.js';
 import { byText } from '../../presentation/format.js';
-import {
-  editHere,
-  openActions,
-  openChanges,
-  openMends,
-  openSelected,
-  setFilter,
-  togglePause,
-  undoHere,
-} from '../actions/commands.js';
+import { editHere, openChanges, undoHere } from '../commands/model.js';
+import { openMends, setFilter, togglePause } from '../commands/view.js';
+import { openActions, openSelected } from './selected-row.js';
 import { mayTypeUndo } from '../actions/undo.js';
 import { windowsMinutes } from '../data/metrics.js';
 import { chooseKind, filterModel, kindsOf } from '../data/model-data.js';
@@ -141,7 +134,7 @@ function onScreen(state: State, action: Action | null): Step<State> {
               state,
               'info',
               `Sent ${text.what} to the clipboard of your terminal.`,
-              'If it did not arrive, the terminal does not allow it (OSC 52): w writes rows to a file.',
+              `If it did not arrive, the terminal does not allow it (OSC 52): ${keyHere(state, 'save')} writes rows to a file.`,
             ),
             [{ type: 'copy', text: text.text }],
           ];
@@ -245,7 +238,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
       return put({ ...view, sort: nextSort(list, view.sort), top: 0 });
     case 'reverse':
       return view.sort === null
-        ? flashed(state, 'info', 'Sort by a column first: s')
+        ? flashed(state, 'info', `Sort by a column first: ${keyHere(state, 'sort')}`)
         : put({ ...view, sort: { ...view.sort, descending: !view.sort.descending }, top: 0 });
     default:
       return [state, []];

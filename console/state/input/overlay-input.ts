@@ -1,7 +1,9 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
 import { type Action, keyFor } from '../../keys.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
-import { type Command, commandsOf, findCommand, openOperationActions, runCommand } from '../actions/commands.js';
+import type { Command } from '../commands/command.js';
+import { commandsOf, findCommand, runCommand } from '../commands/index.js';
+import { openOperationActions } from '../commands/operations.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
 import { prepareRestore } from '../data/snapshots.js';
@@ -119,7 +121,7 @@ function recall(overlay: Extract<Overlay, { kind: 'palette' }>, state: State, st
 
 function inMenu(state: State, overlay: Extract<Overlay, { kind: 'menu' }>, action: Action | null): Step<State> {
   const put = (index: number): Step<State> => [
-    withView(state, { overlay: { ...overlay, index: Math.max(0, Math.min(index, overlay.commands.length - 1)) } }),
+    withView(state, { overlay: { ...overlay, index: Math.max(0, Math.min(index, overlay.items.length - 1)) } }),
     [],
   ];
   switch (action) {
@@ -130,10 +132,9 @@ function inMenu(state: State, overlay: Extract<Overlay, { kind: 'menu' }>, actio
     case 'up':
       return put(overlay.index - 1);
     case 'enter':
-      return choose(state, overlay.commands[overlay.index]);
+      return choose(state, overlay.items[overlay.index]?.command);
     default:
-      if (action?.startsWith('choose-') !== true) return [state, []];
-      return choose(state, overlay.commands[Number(action.slice(7)) - 1]);
+      return choose(state, overlay.items.find(({ digit }) => action === `choose-${digit}`)?.command);
   }
 }
 

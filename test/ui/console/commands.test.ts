@@ -1,7 +1,7 @@
 /** Every action of the console's palette also exists on the command line. */
 import test from 'ava';
 import { commands } from '../../../console/cli/commands/index.js';
-import { commandsOf } from '../../../console/state/actions/commands.js';
+import { commandsOf } from '../../../console/state/commands/index.js';
 import { size } from './fixtures.js';
 import { scenes } from './scenes.js';
 

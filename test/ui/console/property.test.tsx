@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { bindings } from '../../../console/keys.js';
 import { confirmationOf } from '../../../console/state/actions/change.js';
-import { commandsOf } from '../../../console/state/actions/commands.js';
+import { commandsOf } from '../../../console/state/commands/index.js';
 import { mayTypeUndo } from '../../../console/state/actions/undo.js';
 import { cancelWord } from '../../../console/state/actions/workflow.js';
 import { screenTitles } from '../../../console/state/input/navigation.js';

@@ -1,0 +1,29 @@
+/** A command of the palette and the menus. A command that changes the cluster only opens its dialog, which runs the checks first. */
+import type { Step } from '../messages.js';
+import type { State } from '../state.js';
+
+export interface Command {
+  /** The command in words that can be typed, e.g. `join n4`. */
+  readonly id: string;
+  readonly title: string;
+  /** Additional words for the search. */
+  readonly words: string;
+  /** Whether the command leads to a change of the cluster. */
+  readonly changes: boolean;
+  /** The reason why the command is not available; null if it is. */
+  readonly blocked: string | null;
+  readonly run: (state: State) => Step<State>;
+}
+
+export function plain(id: string, title: string, words: string, run: Command['run']): Command {
+  return { id, title, words, changes: false, blocked: null, run };
+}
+
+export function changing(id: string, title: string, words: string, blocked: string | null, run: Command['run']): Command {
+  return { id, title, words, changes: true, blocked, run };
+}
+
+/** As in menus elsewhere, dots mark a command that asks before it acts. */
+export function shownTitle({ title, changes }: Pick<Command, 'title' | 'changes'>): string {
+  return changes ? `${title} ...` : title;
+}

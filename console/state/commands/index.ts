@@ -1,0 +1,34 @@
+/** Every command of the console, with its title and whether it is available now. The palette and the menus use this list. */
+import { flashed } from '../input/navigation.js';
+import type { Step } from '../messages.js';
+import { type State, withView } from '../state.js';
+import type { Command } from './command.js';
+import { controllerCommands } from './controllers.js';
+import { modelCommands } from './model.js';
+import { operationCommands } from './operations.js';
+import { placeCommands } from './places.js';
+import { snapshotCommands } from './snapshots.js';
+import { viewCommands } from './view.js';
+
+export function commandsOf(state: State): readonly Command[] {
+  return [
+    ...controllerCommands(state),
+    ...snapshotCommands(state),
+    ...operationCommands(state),
+    ...placeCommands(state),
+    ...modelCommands(state),
+    ...viewCommands(state),
+  ];
+}
+
+export function findCommand(state: State, id: string): Command | null {
+  return commandsOf(state).find((command) => command.id === id) ?? null;
+}
+
+export function runCommand(state: State, command: Command): Step<State> {
+  const closed = withView(state, { overlay: null });
+  if (command.blocked !== null)
+    return flashed(closed, 'warn', `${command.title}: ${command.blocked}`);
+  return command.run(closed);
+}
+

@@ -1,0 +1,83 @@
+/** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
+import { type ThemeName, themeNames } from '../../theme.js';
+import { mendCommands } from '../actions/quick-fixes.js';
+import { flashed, listOf } from '../input/navigation.js';
+import { tableOf } from '../lists/rows.js';
+import type { Step } from '../messages.js';
+import { type State, withView } from '../state.js';
+import { type Command, plain } from './command.js';
+import { openMenu } from './menu.js';
+
+export function viewCommands(state: State): readonly Command[] {
+  const list = listOf(state);
+  const commands: Command[] = [
+    state.locked
+      ? plain('unlock', 'Unlock: allow changes of the cluster', 'write readonly', (now) =>
+          flashed(
+            { ...now, locked: false },
+            'ok',
+            'Unlocked: changes are possible, each after its checks and a typed name.',
+          ),
+        )
+      : plain('lock', 'Lock: allow no change of the cluster', 'readonly read-only', (now) =>
+          flashed({ ...now, locked: true }, 'ok', 'Locked: nothing can be changed from this console.'),
+        ),
+    ...themeNames
+      .filter((name) => name !== state.theme)
+      .map((name) =>
+        plain(`theme ${name}`, `Theme: ${name}`, 'colours looks', (now) => [
+          { ...now, theme: name satisfies ThemeName },
+          [],
+        ]),
+      ),
+    plain('help', 'Help for this screen', 'keys', (now) => [withView(now, { overlay: { kind: 'help', top: 0 } }), []]),
+    plain(
+      'pause',
+      state.events.paused === null ? 'Pause the events' : 'Resume the events',
+      'freeze resume',
+      togglePause,
+    ),
+    plain('mend', 'Show fixes', 'repair fix alarms', openMends),
+    plain('quit', 'Quit', 'exit q leave', (now) => [now, [{ type: 'quit' }]]),
+  ];
+  if (list !== null) {
+    const { filter } = state.view.lists[list];
+    if (filter !== '')
+      commands.push(plain('clear filter', 'Clear the filter', 'all', (now) => [setFilter(now, ''), []]));
+    for (const column of tableOf(list).columns) {
+      if (column.by === undefined) continue;
+      commands.push(
+        plain(`sort ${column.key}`, `Sort by ${column.title}`, 'order', (now) => [setSort(now, column.key), []]),
+      );
+    }
+  }
+  return commands;
+}
+
+export function togglePause(state: State): Step<State> {
+  const paused = state.events.paused === null ? state.events.rows : null;
+  return [{ ...state, events: { ...state.events, paused } }, []];
+}
+
+export function setFilter(state: State, filter: string): State {
+  const list = listOf(state);
+  if (list === null) return state;
+  return withView(state, { lists: { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } } });
+}
+
+function setSort(state: State, column: string): State {
+  const list = listOf(state);
+  if (list === null) return state;
+  return withView(state, {
+    lists: { ...state.view.lists, [list]: { ...state.view.lists[list], sort: { column, descending: false }, top: 0 } },
+  });
+}
+
+/** Opens the menu of remedies, numbered as on the overview. */
+export function openMends(state: State): Step<State> {
+  const commands = mendCommands(state);
+  if (commands.length === 0) return flashed(state, 'info', 'There is nothing to fix.');
+  const items = commands.map((command, at) => ({ command, digit: at + 1 }));
+  return openMenu(state, 'Fixes', items);
+}
+
