@@ -170,6 +170,15 @@ const explained = [
   },
   // Optional fields at the end of a Raft message: the old ones keep their places, and code without the new ones compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
+  // No longer re-exported, so that importing Quorate does not load that library. They have its types and values: see lazy-legacy.test.ts.
+  {
+    where: 'exports › NatsEvents',
+    holds: (was, is) => was === 'from nats' && is === 'const NatsEvents: typeof Events;',
+  },
+  {
+    where: 'exports › natsHeaders',
+    holds: (was, is) => was === 'from nats' && is === 'const natsHeaders: typeof headers;',
+  },
   // More types of events: the old ones are all there.
   {
     where: 'exports › clusterEventTypes',
