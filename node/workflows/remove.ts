@@ -3,14 +3,13 @@ import { membersOf } from '../raft/index.js';
 import type { Actions } from './actions.js';
 import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
-import { statusFreshMs } from './facts.js';
 import { impactWith } from './impact.js';
 import { handOver, successorOf } from './steps/leadership.js';
 import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 /** A reachable member learns of its removal within moments. */
 export const knowsMaxMs = 30_000;
-/** A member that does not answer for this long counts as away. */
+/** A member that has been silent for this long counts as away. One that is only restarting returns sooner, and is then told. */
 export const awayConfirmMs = 8_000;
 
 const isGone = ({ actions, target }: Work) => !membersOf(actions.configuration()).includes(target);
@@ -82,10 +81,9 @@ export const knowsIt: Verification = {
  */
 export async function untilItKnows(work: Work, target: string): Promise<string> {
   const { actions } = work;
-  const seen: { answer: Awaited<ReturnType<Actions['knowsRemoved']>>; awaySince: number | undefined } = {
-    answer: 'not-yet',
-    awaySince: undefined,
-  };
+  const seen: { answer: Awaited<ReturnType<Actions['knowsRemoved']>> } = { answer: 'not-yet' };
+  // If this process has never heard the member, the silence has lasted at least since the process started.
+  const listeningSince = actions.status(actions.leadership().leader ?? '')?.status.startedAt ?? actions.now();
   await waitUntil(work, {
     forMs: knowsMaxMs,
     until: async () => {
@@ -93,11 +91,8 @@ export async function untilItKnows(work: Work, target: string): Promise<string> 
       // A damaged member is out of service, and does not start again on that directory. A blank member has lost its
       // directory, and so cannot learn of its removal.
       if (seen.answer === 'knows' || seen.answer === 'damaged' || seen.answer === 'blank') return true;
-      const silentMs = actions.status(target)?.ageMs ?? Number.POSITIVE_INFINITY;
-      const away = seen.answer === 'away' && silentMs > statusFreshMs;
-      seen.awaySince = away ? (seen.awaySince ?? actions.now()) : undefined;
-      // A member that is just restarting returns within this time, and is then told.
-      if (seen.awaySince !== undefined && actions.now() - seen.awaySince >= awayConfirmMs) return true;
+      const silentMs = actions.status(target)?.ageMs ?? actions.now() - listeningSince;
+      if (seen.answer === 'away' && silentMs >= awayConfirmMs) return true;
       return seen.answer === 'away' ? 'it does not answer' : 'it does not know yet';
     },
     otherwise: (last) =>

@@ -184,14 +184,14 @@ test('remove: success is not said while a member that is there does not know', a
   t.regex(ended.error?.message ?? '', /c is reachable but does not know/);
 });
 
-test('remove: a member that is away counts as removed once it was silent for long enough', async (t) => {
+test('remove: a member that has long been silent counts as removed at once', async (t) => {
   const world = new World();
   world.controller('c').alive = false;
   const ended = await world.run(removeFollower);
   t.is(ended.state, 'done');
   const verified = ended.verifications.at(-1);
   t.regex(verified?.detail ?? '', /it is unreachable/);
-  t.true((verified?.finishedAt ?? 0) - (verified?.startedAt ?? 0) >= 8_000);
+  t.true((verified?.finishedAt ?? 0) - (verified?.startedAt ?? 0) < 1_000);
 });
 
 test('transfer: the voter that was named leads in the end, or else the best one', async (t) => {
