@@ -1,7 +1,7 @@
 import { entityYaml, type FieldChange, fieldChanges } from '../presentation/entity-document.js';
 import { formatAge, plural } from '../presentation/format.js';
 import { textLines } from '../presentation/yaml.js';
-import { confirmationOf } from '../state/actions/change.js';
+import { confirmationOf, nameOf } from '../state/actions/change.js';
 import type { ChangeOverlay } from '../state/overlays.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
@@ -19,7 +19,7 @@ export function Change({ dialog, target }: { readonly dialog: ChangeOverlay; rea
   );
 }
 
-const purposes = { create: 'create it', update: 'change it', delete: 'delete it' } as const;
+const purposes = { create: 'create it', update: 'change it', delete: 'confirm' } as const;
 
 function promptSpans(viewport: Viewport, target: Target, dialog: ChangeOverlay): Spans | null {
   if (dialog.phase.step !== 'shown') return null;
@@ -33,7 +33,7 @@ const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const
 function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[] {
   const { width } = viewport;
   const { phase, base } = dialog;
-  const what = `${titles[dialog.aim]} ${dialog.entityKind} ${confirmationOf(dialog)}`.trimEnd();
+  const what = `${titles[dialog.aim]} ${dialog.entityKind} ${nameOf(dialog)}`.trimEnd();
   const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
   switch (phase.step) {
     case 'editing':

@@ -4,12 +4,12 @@ import { leaderOf, membersOf } from '../../messaging/health/members.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
+import { memberState } from '../presentation/columns/members.js';
+import { newestChange, routerBehind, routerState, routerSync } from '../presentation/columns/routers.js';
 import { entityYaml } from '../presentation/entity-document.js';
 import { formatAge, formatBytes, formatCount, formatTime } from '../presentation/format.js';
 import { textLines, yamlLines } from '../presentation/yaml.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
-import { memberState } from '../presentation/columns/members.js';
-import { newestChange, routerBehind, routerState, routerSync } from '../presentation/columns/routers.js';
 import type { EntityData, EventRow, Facts, RouterData, SnapshotData } from '../state/state.js';
 import { glyphs, levelWords } from '../theme.js';
 import { headingSpans } from './components/heading.js';
@@ -189,4 +189,3 @@ export function snapshotLines(viewport: Viewport, row: SnapshotRow): readonly Sp
   const keys = keyLine(viewport.keyOf('actions'), 'verify or restore it');
   return [headingSpans({ title: row.name, width }), ...fieldLines(fields, width), [], keys];
 }
-

@@ -6,11 +6,16 @@ import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { keyFor } from '../keys.js';
 import { cut, wrap } from '../presentation/text.js';
-import { barredBy } from '../state/actions/offers.js';
+import { barredBy, withheldBy } from '../state/actions/offers.js';
+import { mendsOf } from '../state/actions/quick-fixes.js';
+import { kindsOf } from '../state/data/model-data.js';
+import { contextsOf } from '../state/input/keys.js';
+import { paletteCommands } from '../state/input/overlay-input.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
 import { placeOf, type State, withView } from '../state/state.js';
 import { glyphs, themeFor } from '../theme.js';
+import { Attention } from './attention.js';
 import { Change } from './change.js';
 import { PastChangeScreen, Undo } from './changes.js';
 import type { Target } from './components/confirmation.js';
@@ -18,12 +23,6 @@ import { Frame } from './components/frame.js';
 import { SpokenFor } from './components/line.js';
 import { ThemeProvider } from './components/theme-context.js';
 import { ViewportContext, viewportOf } from './components/viewport.js';
-import { mendsOf } from '../state/actions/quick-fixes.js';
-import { kindsOf } from '../state/data/model-data.js';
-import { contextsOf } from '../state/input/keys.js';
-import { paletteCommands } from '../state/input/overlay-input.js';
-import { Attention } from './attention.js';
-import { menuOf, overviewOf, paneOf } from './selectors.js';
 import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
 import { Moment } from './history.js';
 import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
@@ -32,6 +31,7 @@ import { Metrics } from './metrics.js';
 import { NewController } from './new-controller.js';
 import { Help, Menu, Palette } from './overlays.js';
 import { Overview } from './overview.js';
+import { menuOf, overviewOf, paneOf } from './selectors.js';
 import { OperationScreen, Preparing, Workflow } from './workflow.js';
 
 export function Screens({ state }: { readonly state: State }) {
@@ -61,8 +61,8 @@ function TooSmall({ state }: { readonly state: State }) {
 }
 
 function targetOf(state: State): Target {
-  const { cluster, origin, locked } = state;
-  return { cluster, origin, locked, barred: barredBy(state) };
+  const { cluster, origin } = state;
+  return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
 }
 
 function Body({ state }: { readonly state: State }) {
@@ -75,7 +75,9 @@ function Body({ state }: { readonly state: State }) {
       return <Help keymap={state.keymap} screen={placeOf(state).screen} contexts={contexts} top={overlay.top} />;
     }
     case 'palette':
-      return <Palette input={overlay.input} found={paletteCommands(state, overlay.input.text)} cursor={overlay.index} />;
+      return (
+        <Palette input={overlay.input} found={paletteCommands(state, overlay.input.text)} cursor={overlay.index} />
+      );
     case 'menu':
       return <Menu title={overlay.title} entries={menuOf(state, overlay.items)} cursor={overlay.index} />;
     case 'workflow':
@@ -115,7 +117,9 @@ function Screen({ state }: { readonly state: State }) {
     case 'event':
       return <EventScreen row={place.row} />;
     case 'operations':
-      return <Operations pane={paneOf(state, 'operations')} operations={state.operations} connected={state.connection.up} />;
+      return (
+        <Operations pane={paneOf(state, 'operations')} operations={state.operations} connected={state.connection.up} />
+      );
     case 'operation':
       return <OperationScreen records={state} id={place.id} />;
     case 'attention':
@@ -125,7 +129,14 @@ function Screen({ state }: { readonly state: State }) {
     case 'metrics':
       return <Metrics facts={state} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
     case 'backups':
-      return <Backups pane={paneOf(state, 'snapshots')} schedules={paneOf(state, 'backups')} facts={state} snapshots={state.snapshots} />;
+      return (
+        <Backups
+          pane={paneOf(state, 'snapshots')}
+          schedules={paneOf(state, 'backups')}
+          facts={state}
+          snapshots={state.snapshots}
+        />
+      );
     case 'snapshot':
       return <SnapshotScreen snapshots={state.snapshots} id={place.id} />;
     case 'contexts':

@@ -7,7 +7,16 @@ import type { Origin } from '../state/clusters.js';
 import { knownIncidents } from '../state/data/history.js';
 import type { KindCount } from '../state/data/model-data.js';
 import { entitiesMax } from '../state/limits.js';
-import type { ChangeList, EventData, Facts, HistoryData, ModelData, OperationData, RouterData, SnapshotData } from '../state/state.js';
+import type {
+  ChangeList,
+  EventData,
+  Facts,
+  HistoryData,
+  ModelData,
+  OperationData,
+  RouterData,
+  SnapshotData,
+} from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
@@ -84,7 +93,12 @@ export function Operations({ pane, operations, connected }: Props<{ operations: 
   return <ListScreen pane={pane} title="Operations" info={info} />;
 }
 
-export function Backups({ pane, schedules, facts, snapshots }: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData }>) {
+export function Backups({
+  pane,
+  schedules,
+  facts,
+  snapshots,
+}: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData }>) {
   const { width, now, keyOf } = useViewport();
   const info = schedulesInfo(facts);
   const height = useRowsInSight(schedules.list, schedules.height);

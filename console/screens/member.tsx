@@ -1,10 +1,10 @@
 /** The details of one controller: its own status, and the leader's view of it. */
 
-import { judgeHealth } from '../../messaging/health/judge.js';
 import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../messaging/health/members.js';
 import { gateText } from '../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../messaging/schemas/status.js';
+import { memberRole, memberState } from '../presentation/columns/members.js';
 import {
   countsInWords,
   formatAge,
@@ -18,7 +18,7 @@ import {
 } from '../presentation/format.js';
 import { fitted } from '../presentation/text.js';
 import { newest, slots } from '../state/data/series.js';
-import { memberRole, memberState } from '../presentation/columns/members.js';
+import { healthOf } from '../state/health.js';
 import type { Facts } from '../state/state.js';
 import { glyphs, type Tone } from '../theme.js';
 import { headingSpans } from './components/heading.js';
@@ -48,7 +48,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     ...(record === null ? [] : ageSpans(viewport, record.heardAt, null)),
   ];
   const title = headingSpans({ title: row.id, info, width });
-  const reasons = judgeHealth(facts).reasons.filter((reason) => reason.node === row.id);
+  const reasons = healthOf(facts).reasons.filter((reason) => reason.node === row.id);
   const attention = reasons.flatMap((reason) => [
     ...sentenceLines(
       glyphs[reason.level],

@@ -35,7 +35,9 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
   const minutes = windowsMinutes[window] ?? windowsMinutes[0];
   if (record === undefined) {
     const sentence =
-      wanted === null ? `No leader. Press ${viewport.keyOf('next')} to see the metrics of each controller.` : `${wanted} has not been heard.`;
+      wanted === null
+        ? `No leader. Press ${viewport.keyOf('next')} to see the metrics of each controller.`
+        : `${wanted} has not been heard.`;
     return <TextScreen lines={sentenceLines(glyphs.warn, sentence, columns, 'warn')} />;
   }
   const across = columns >= 160 ? 3 : 2;

@@ -1,7 +1,7 @@
-/** How to add a controller: the command for its machine, and how to join it once it runs. */
+/** How to add a controller: the commands for its host, and how to join it once it runs. */
 
-import { leaderOf, membersOf } from '../../messaging/health/members.js';
-import { shellWord } from '../../messaging/text/shell-word.js';
+import { leaderOf, mayJoin, membersOf } from '../../messaging/health/members.js';
+import { startCommand } from '../presentation/start-command.js';
 import type { Facts } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
@@ -15,36 +15,46 @@ export function NewController({ facts }: { readonly facts: Facts }) {
   return <TextScreen lines={[title, ...stepLines(facts, width)]} />;
 }
 
-/** The console cannot start a process on another machine, so it shows the command. */
-function startCommand(facts: Facts): string {
-  const addresses = leaderOf(facts)?.record.status.addresses ?? [];
-  const nats = addresses.length === 0 ? 'URL' : addresses.join(',');
-  return `quorate node --id ID --data-dir DIR --cluster ${facts.cluster} --nats ${shellWord(nats)}`;
+/** The command for a cluster that was set up by hand, with the connection that the leader uses. */
+function startByHand(facts: Facts): string {
+  const { addresses = [], insecure = [] } = leaderOf(facts)?.record.status ?? {};
+  return startCommand({
+    id: 'ID',
+    'data-dir': 'DIR',
+    cluster: facts.cluster,
+    nats: addresses.length === 0 ? 'URL' : addresses,
+    insecure: insecure.length > 0,
+  });
 }
 
+/** The console cannot start a process on another machine, so it shows the commands. */
 function stepLines(facts: Facts, width: number): readonly Spans[] {
   const rows = membersOf(facts);
-  const blank = rows.filter((row) => row.membership === 'none' && row.record?.status.state === 'blank' && !row.silent);
+  const blank = rows.filter(mayJoin);
   const dead = rows.filter((row) => row.membership !== 'none' && row.silent);
-  const [first] = blank;
+  const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
-  const command = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'strong');
+  const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
   return [
-    ...text('1. Start a controller on the new machine, with an id that no controller ever had and an empty directory:'),
-    ...command(startCommand(facts)),
-    ...text('If NATS asks for keys, create one first, and add the options that this command prints:'),
-    ...command('quorate auth add controller ID'),
-    [],
-    ...text('2. Wait until it appears here:'),
-    ...(first === undefined
+    ...text('1. In the folder where you ran `quorate deploy plan`, make and copy a bundle:'),
+    ...command('quorate deploy add ADDRESS --no-wait'),
+    ...command('scp quorate-auth/bundles/ID.bundle root@ADDRESS:'),
+    ...text('2. On the new host, as root:'),
+    ...command('quorate deploy install ID.bundle'),
+    ...text('3. Wait until the controller appears here:'),
+    ...(blank.length === 0
       ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
-      : blank.flatMap(({ id }) => sentenceLines(glyphs.ok, `${id} is ready to join.`, width, 'ok'))),
-    [],
-    ...text('3. Join it as a voter:'),
-    ...command(`:join ${first?.id ?? 'ID'}`),
-    ...dead.flatMap(({ id }) => [
-      ...text(`Or let it replace ${id}, which is silent:`),
-      ...command(`:replace ${id} ${first?.id ?? 'ID'}`),
+      : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
+    ...dead.flatMap((row) => [
+      ...text(`4. If ${row.id} is lost for good, replace it:`),
+      ...command(`:replace ${row.id} ${id}`),
     ]),
+    ...text(dead.length === 0 ? '4. Join it as a voter:' : 'Or join it as a further voter:'),
+    ...command(`:join ${id}`),
+    [],
+    ...text(
+      'In a cluster that was set up by hand, skip 1 and 2, and start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
+    ),
+    ...command(startByHand(facts)),
   ];
 }

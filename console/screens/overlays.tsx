@@ -7,11 +7,11 @@ import { screenTitles } from '../state/input/navigation.js';
 import type { TextInput } from '../state/input/text-input.js';
 import { topOf } from '../state/lists/rows.js';
 import type { ScreenName } from '../state/state.js';
-import { useViewport } from './components/viewport.js';
 import { glyphs } from '../theme.js';
 import { inputSpans } from './components/frame.js';
 import { headingSpans } from './components/heading.js';
 import { Line, type Spans } from './components/line.js';
+import { useViewport } from './components/viewport.js';
 import { sentenceLines, TextScreen } from './text.js';
 
 interface HelpProps {
@@ -136,10 +136,7 @@ export function Menu({ title, entries, cursor }: MenuProps) {
         const spans: Spans =
           command === null
             ? [{ text: `  ${id}: no longer possible`, tone: 'dim' }]
-            : [
-                { text: ` ${digit ?? ' '}`, tone: 'key' },
-                ...commandSpans(command, index === cursor, titleWidth),
-              ];
+            : [{ text: ` ${digit ?? ' '}`, tone: 'key' }, ...commandSpans(command, index === cursor, titleWidth)];
         return <Line key={id} spans={spans} width={columns} selected={index === cursor} />;
       })}
     </Box>

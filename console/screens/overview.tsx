@@ -4,19 +4,19 @@ import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messag
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
 import type { Mend } from '../state/actions/quick-fixes.js';
 import type { LastIncident } from '../state/data/history.js';
-import type { ShownList } from '../state/lists/shown-list.js';
-import { mendSpans } from './attention.js';
-import { useViewport, type Viewport } from './components/viewport.js';
 import { newest, slots } from '../state/data/series.js';
 import { type OverviewLayout, reasonTexts } from '../state/layout.js';
 import { staleAfterMs } from '../state/limits.js';
+import type { ShownList } from '../state/lists/shown-list.js';
 import type { EventData, Facts, RouterData, View } from '../state/state.js';
 import { glyphs } from '../theme.js';
+import { mendSpans } from './attention.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { justify, Line, type Span, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { chart, sparkline } from './components/spark.js';
 import { moreSpans, TableView, useRowsInSight } from './components/table.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 
 const gapColumns = 3;
 
@@ -44,7 +44,15 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   const rates = ratesOf(facts, events);
   const infos = { members: membersInfo(facts), routers: routersInfo(facts, data.routers), events: eventsInfo(events) };
   const panel = (name: PanelName, width: number, height: number, titles = true) => (
-    <Panel name={name} list={lists[name]} info={infos[name]} active={data.panel === name} width={width} height={height} titles={titles} />
+    <Panel
+      name={name}
+      list={lists[name]}
+      info={infos[name]}
+      active={data.panel === name}
+      width={width}
+      height={height}
+      titles={titles}
+    />
   );
   return (
     <Box flexDirection="column">
@@ -52,7 +60,12 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
       <Box gap={gapColumns}>
         {panel('members', membersWidth, layout.membersHeight)}
         {layout.ratesPanel && !spoken ? (
-          <RatesPanel rates={rates} latency={latencySpans(facts)} width={ratesWidth} height={layout.membersHeight + 2} />
+          <RatesPanel
+            rates={rates}
+            latency={latencySpans(facts)}
+            width={ratesWidth}
+            height={layout.membersHeight + 2}
+          />
         ) : null}
       </Box>
       <Line spans={incidentSpans(viewport, data.lastIncident)} width={columns} />

@@ -1,21 +1,21 @@
 /** Selects from the state what the screens with lists, the overview and the menus show. */
 import { mendsOf } from '../state/actions/quick-fixes.js';
 import { findCommand } from '../state/commands/index.js';
-import { lastIncidentOf } from '../state/data/history.js';
+import { lastIncidentOf, rowOfIncident } from '../state/data/history.js';
 import { type DetailedList, detailsRows, isDetailed, listRows, overviewLayoutOf } from '../state/layout.js';
 import { selectedRow } from '../state/lists/rows.js';
 import { shownList } from '../state/lists/shown-list.js';
 import type { MenuItem } from '../state/overlays.js';
 import type { ListName, State } from '../state/state.js';
-import type { Pane } from './components/list-screen.js';
-import type { MenuEntry } from './overlays.js';
-import type { OverviewData } from './overview.js';
 import { pastChangeLines } from './changes.js';
 import type { Spans } from './components/line.js';
+import type { Pane } from './components/list-screen.js';
 import type { Viewport } from './components/viewport.js';
 import { entityLines, eventLines, routerLines, snapshotLines } from './details.js';
 import { historyLines } from './history.js';
 import { memberLines } from './member.js';
+import type { MenuEntry } from './overlays.js';
+import type { OverviewData } from './overview.js';
 import { watchingLines } from './workflow.js';
 
 export function paneOf(state: State, name: ListName): Pane {
@@ -70,6 +70,10 @@ function detailLines(viewport: Viewport, state: State, name: DetailedList): read
     case 'history': {
       const row = selectedRow(state, name);
       return row === null ? [] : historyLines(viewport, state.history, row);
+    }
+    case 'incidents': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : historyLines(viewport, state.history, rowOfIncident(row));
     }
     case 'changes': {
       const row = selectedRow(state, name);

@@ -7,6 +7,7 @@ import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
 import { type NatsConnection, NatsEvents } from '../../messaging/nats/connection.js';
 import type { QuorateEvent } from '../../messaging/schemas/events.js';
+import { isReadOnly } from '../read-only.js';
 import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
@@ -146,7 +147,8 @@ class Stepper {
 }
 
 /** Subscribes to everything that controllers publish, and to changes of the connection. Returns a function that ends this. */
-function listen({ client, connection, clusters }: ShellOptions, stepper: Stepper): () => void {
+function listen(options: ShellOptions, stepper: Stepper): () => void {
+  const { client, connection, clusters } = options;
   const stops = [
     client.watchStatus((status) => stepper.hear({ type: 'status', status })),
     client.watchEvents((event) => stepper.hearEvent(event)),
@@ -155,7 +157,7 @@ function listen({ client, connection, clusters }: ShellOptions, stepper: Stepper
   const ticking = setInterval(() => stepper.tick(), tickMs);
   // The contexts are known by name at once, so that they can be typed; their health is checked when they are shown.
   if (clusters !== null) stepper.hear({ type: 'contexts', views: clusters.list() });
-  void collect(client, stepper);
+  void collect(options, stepper);
   void followConnection(connection, stepper);
   return () => {
     clearInterval(ticking);
@@ -171,8 +173,14 @@ async function followConnection(connection: NatsConnection, stepper: Stepper): P
   }
 }
 
-async function collect(client: ApiClient, stepper: Stepper): Promise<void> {
-  await client.collectStatus(collectMs, (status) => stepper.hear({ type: 'status', status })).catch(() => []);
+/** Runs at the start and after each reconnect, when the permissions may have changed too. */
+async function collect({ client, connection, initial }: ShellOptions, stepper: Stepper): Promise<void> {
+  const statuses = client
+    .collectStatus(collectMs, (status) => stepper.hear({ type: 'status', status }))
+    .catch(() => []);
+  const readOnly = await isReadOnly(connection, { cluster: initial.cluster, as: initial.operator });
+  if (readOnly !== stepper.state.readOnly) stepper.hear({ type: 'access', readOnly });
+  await statuses;
 }
 
 function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void {
@@ -183,7 +191,7 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
       void ask(effect.request, effect.timeoutMs, options.client).then((answer) => stepper.answer(answer));
       return;
     case 'collect':
-      void collect(options.client, stepper);
+      void collect(options, stepper);
       return;
     case 'copy':
       options.copy(effect.text);

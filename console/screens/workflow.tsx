@@ -3,7 +3,7 @@ import { capital, formatAge, formatDuration, plural } from '../presentation/form
 import { knownUntil, operationState, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
 import { operationTitle } from '../presentation/workflow-names.js';
-import { cancelWord } from '../state/actions/workflow.js';
+import { wordsToConfirm } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
 import type { PreparingOverlay, ResumeHow, WorkflowOverlay } from '../state/overlays.js';
@@ -77,15 +77,9 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
       { text: viewport.keyOf('again'), tone: 'key' },
     ];
   }
-  if (target.locked)
-    return [{ text: ` ${glyphs.warn} The console is locked: `, tone: 'warn' }, { text: 'close, then :unlock' }];
-  return confirmationSpans(
-    viewport,
-    target,
-    phase.step === 'planned' ? phase.plan.confirmation : cancelWord,
-    'confirm',
-    dialog.input,
-  );
+  if (target.withheld !== null)
+    return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.withheld}`, tone: 'warn' }];
+  return confirmationSpans(viewport, target, wordsToConfirm(dialog), 'confirm', dialog.input);
 }
 
 function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {

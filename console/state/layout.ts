@@ -55,6 +55,7 @@ const detailedLists = [
   'operations',
   'snapshots',
   'history',
+  'incidents',
 ] as const;
 export type DetailedList = (typeof detailedLists)[number];
 
@@ -106,6 +107,7 @@ function roomOf(state: State, name: ListName): number {
     case 'operations':
     case 'contexts':
     case 'history':
+    case 'incidents':
       return Math.max(1, body - 2);
   }
 }

@@ -1,6 +1,8 @@
 /** Limits and intervals of the console. */
 export { lagEntriesMax, listenMs, silentAfterMs, staleAfterMs } from '../../messaging/health/limits.js';
 
+export { readingSecondsMax as seriesMax } from '../../messaging/health/readings.js';
+
 /** How long the first frame waits for a status. */
 export const firstFrameWaitMs = 100;
 
@@ -10,8 +12,6 @@ export const historyRowsMax = 2_000;
 /** New events are heard; reading again finds what a controller that was cut off had seen. */
 export const historyPollMs = 60_000;
 export const historyRetryMs = 5_000;
-/** Seconds of each metric: a quarter of an hour. */
-export const seriesMax = 900;
 /** Rows that may be marked in one list. */
 export const marksMax = 1_000;
 /** Rows that can be written to a file at once. */

@@ -15,6 +15,7 @@ import type { ClusterLook, ContextView } from './clusters.js';
 export type Request =
   | { readonly verb: 'routers.list'; readonly params: ApiParams<'routers.list'> }
   | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
+  | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
   | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }
   | { readonly verb: 'operation.get'; readonly params: ApiParams<'operation.get'> }
   | { readonly verb: 'operation.plan'; readonly params: ApiParams<'operation.plan'>; readonly number: number }
@@ -110,6 +111,8 @@ export type Message =
   | { readonly type: 'tick'; readonly now: number }
   | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
+  /** Whether NATS refuses the operator's changes. */
+  | { readonly type: 'access'; readonly readOnly: boolean }
   | { readonly type: 'status'; readonly status: NodeStatus }
   /** Events in the order in which they arrived. */
   | { readonly type: 'events'; readonly events: readonly QuorateEvent[] }
@@ -128,7 +131,7 @@ export type Effect =
   /** Switches to the cluster of another context, if it can be reached. */
   | { readonly type: 'switch'; readonly name: string }
   | { readonly type: 'request'; readonly request: Request; readonly timeoutMs: number }
-  /** Requests the status of every controller. */
+  /** Requests the status of every controller, and checks the operator's access. */
   | { readonly type: 'collect' }
   /** Puts text on the clipboard of the operator's terminal. */
   | { readonly type: 'copy'; readonly text: string }

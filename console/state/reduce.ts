@@ -4,13 +4,14 @@
  */
 
 import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';
-import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
+import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
 import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
 import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
+import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js';
 import { pollRouters, takeRouters } from './data/routers.js';
 import {
   onRestoreFileRead,
@@ -36,6 +37,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return [{ ...state, size: { columns: message.columns, rows: message.rows } }, []];
     case 'connection':
       return connection(state, message.up, message.server);
+    case 'access':
+      return [{ ...state, readOnly: message.readOnly }, []];
     case 'status':
       return [takeStatus(state, message.status), []];
     case 'events':
@@ -82,7 +85,9 @@ function answer(state: State, message: Answer): Step<State> {
     case 'routers.list':
       return takeRouters(state, message);
     case 'history.list':
-      return [takeHistory(state, message), []];
+      return [withPastEvents(takeHistory(state, message), message), []];
+    case 'metrics.recent':
+      return [takePastMetrics(state, message), []];
     case 'operation.list':
       return [takeOperations(state, message), []];
     case 'operation.get':
@@ -141,6 +146,7 @@ function tick(given: State, now: number): Step<State> {
 const polls: readonly ((state: State) => Step<State>)[] = [
   pollRouters,
   pollHistory,
+  pollPastMetrics,
   pollOperations,
   pollOperation,
   pollModel,

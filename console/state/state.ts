@@ -73,6 +73,16 @@ export interface HistoryData extends Poll {
   readonly frequent: readonly EventRow[];
   /** Time of the oldest event that the controllers keep. */
   readonly keptSince: number | null;
+  /** From this time on, no event was left out of an answer. */
+  readonly completeSince: number;
+  /** One of the requests of the last reading has failed. */
+  readonly isPartial: boolean;
+}
+
+/** The reading of the metrics that controllers measured before the console heard them. */
+export interface PastMetrics extends Poll {
+  /** Controllers that have answered, or never will. */
+  readonly settled: readonly string[];
 }
 
 export interface OperationData extends Poll {
@@ -140,6 +150,7 @@ export const listNames = [
   'snapshots',
   'contexts',
   'history',
+  'incidents',
 ] as const;
 export type ListName = (typeof listNames)[number];
 
@@ -177,6 +188,7 @@ export type Place =
   | { readonly screen: 'snapshot'; readonly id: string }
   | { readonly screen: 'contexts' }
   | { readonly screen: 'history' }
+  | { readonly screen: 'incidents' }
   | { readonly screen: 'moment'; readonly row: HistoryRow };
 export type ScreenName = Place['screen'];
 
@@ -219,6 +231,8 @@ export interface State {
   readonly count: number;
   /** While locked, the console makes no changes. */
   readonly locked: boolean;
+  /** NATS refuses changes from the operator's credentials. */
+  readonly readOnly: boolean;
   readonly theme: ThemeName;
   /** Number of colours that the terminal shows. */
   readonly colorDepth: ColorDepth;
@@ -229,6 +243,7 @@ export interface State {
   readonly routers: RouterData;
   readonly events: EventData;
   readonly history: HistoryData;
+  readonly pastMetrics: PastMetrics;
   readonly operations: OperationData;
   readonly model: ModelData;
   readonly entity: EntityData;
@@ -271,6 +286,7 @@ export function initialState({
     keymap,
     startedAt: given.now,
     count: 0,
+    readOnly: false,
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
     routers: { ...unread, views: [], pages: [] },
@@ -282,7 +298,8 @@ export function initialState({
       perSecond: [],
       counting: { second: Math.floor(given.now / 1_000), count: 0 },
     },
-    history: { ...unread, rare: [], frequent: [], keptSince: null },
+    history: { ...unread, rare: [], frequent: [], keptSince: null, completeSince: 0, isPartial: false },
+    pastMetrics: { ...unread, settled: [] },
     operations: { ...unread, byId: new Map() },
     model: { ...unread, kind: 'router', filter: '', entities: [], position: null, reading: null, more: false },
     entity: unreadEntity,
@@ -306,6 +323,7 @@ export function initialState({
         snapshots: untouchedList,
         contexts: untouchedList,
         history: untouchedList,
+        incidents: untouchedList,
       },
       scroll: 0,
       overlay: null,

@@ -4,6 +4,7 @@
  */
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
+import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';
 import { commitMsMax, listenMs, silentAfterMs, staleAfterMs } from './limits.js';
@@ -42,6 +43,8 @@ import {
 export interface Health {
   readonly level: Level;
   readonly sentence: string;
+  /** The sentence without the name of the leader, for narrow screens; absent if it has no shorter form. */
+  readonly brief?: string;
   /** Worst first. */
   readonly reasons: readonly Reason[];
   /** Number of voters that may still fail before writes stop; null while unknown. */
@@ -59,7 +62,7 @@ const electionTakes = 'An election takes up to two election timeouts.';
 
 const weight: Readonly<Record<Level, number>> = { bad: 3, warn: 2, info: 1, ok: 0 };
 
-export function judgeHealth(remembered: ClusterFacts): Health {
+export function judgeHealth(remembered: ClusterFacts, commands = shellCommands): Health {
   if (!remembered.connection.up) return cutOff(remembered);
   if (remembered.nodes.size === 0) return nobodyHeard(remembered);
   const facts = withoutSilent(remembered);
@@ -70,16 +73,16 @@ export function judgeHealth(remembered: ClusterFacts): Health {
     return last === undefined ? row : { ...row, ageMs: ageOf(remembered, last) };
   });
   const known = configurationOf(facts);
-  if (known === null) return noCluster(facts, rows);
+  if (known === null) return noCluster(facts, rows, commands);
   const leader = leaderOf(facts);
   const reasons = [
     ...rivalReasons(facts, leader),
-    ...memberReasons(facts, rows, leader),
+    ...memberReasons(facts, rows, leader, commands),
     ...insecureReasons(facts),
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
     ...configurationReasons(known.configuration, rows),
-    ...routerReasons(leader),
+    ...routerReasons(leader, commands),
   ];
   return leader === null
     ? withoutLeader(facts, known.configuration, rows, reasons)
@@ -153,10 +156,12 @@ function allSilent(facts: ClusterFacts): Health {
   );
 }
 
-function noCluster(facts: ClusterFacts, rows: readonly MemberRow[]): Health {
-  const reasons = [...memberReasons(facts, rows, null), ...insecureReasons(facts), ...alarmReasons(facts)].filter(
-    (reason) => reason.code !== 'waits-to-join',
-  );
+function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: RemedyCommands): Health {
+  const reasons = [
+    ...memberReasons(facts, rows, null, commands),
+    ...insecureReasons(facts),
+    ...alarmReasons(facts),
+  ].filter((reason) => reason.code !== 'waits-to-join');
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone');
   const [alone] = standalone;
   if (alone?.record != null) {
@@ -374,9 +379,14 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   if (refused !== null) return refused;
   const [worst] = worstFirst(reasons);
   const survives = `survives ${spare === 0 ? 'no failure' : plural(spare, 'failure')}`;
-  const base = `${count}, leader ${id}, ${survives}`;
-  if (worst === undefined || worst.level === 'info' || worst.level === 'ok')
-    return result('ok', `Healthy: ${base}`, reasons, spare, { ableVoters, takesWrites: true });
+  const serving = (level: Level, verdict: string): Health => ({
+    ...result(level, `${verdict}: ${count}, leader ${id}, ${survives}`, reasons, spare, {
+      ableVoters,
+      takesWrites: true,
+    }),
+    brief: `${verdict}: ${count}, ${survives}`,
+  });
+  if (worst === undefined || worst.level === 'info' || worst.level === 'ok') return serving('ok', 'Healthy');
   const allUp = voters.every(isAble);
   const reserveOnly =
     allUp &&
@@ -385,10 +395,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
     );
   // Red is for a cluster that has stopped or has two leaders in one term. While a majority works, the cluster is degraded.
   const level = reasons.some((reason) => reason.code === 'two-leaders-in-one-term') ? 'bad' : 'warn';
-  return result(level, `${reserveOnly ? 'NO RESERVE' : 'DEGRADED'}: ${base}`, reasons, spare, {
-    ableVoters,
-    takesWrites: true,
-  });
+  return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
 }
 
 /** Combines the leader's view of the voter with the voter's own status. */

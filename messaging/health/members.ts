@@ -237,3 +237,8 @@ function rankOf(row: MemberRow): number {
   if (row.membership !== 'none') return 0;
   return row.record?.status.state === 'removed' ? 2 : 1;
 }
+
+/** Whether `join` and `replace` can use this controller. */
+export function mayJoin({ membership, record, silent }: MemberRow): boolean {
+  return membership === 'none' && record?.status.state === 'blank' && !silent;
+}

@@ -4,9 +4,19 @@
  */
 import type { ConfigurationView } from '../schemas/status.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
+import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';
-import { ageOf, type ClusterFacts, claimants, isFresh, type Leader, lagOf, type MemberRow } from './members.js';
+import {
+  ageOf,
+  type ClusterFacts,
+  claimants,
+  isFresh,
+  type Leader,
+  lagOf,
+  type MemberRow,
+  mayJoin,
+} from './members.js';
 import type { Reason } from './reason.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
@@ -56,13 +66,25 @@ export function memberReasons(
   facts: ClusterFacts,
   rows: readonly MemberRow[],
   leader: Leader | null,
+  commands: RemedyCommands,
 ): readonly Reason[] {
+  // A replacement keeps the number of voters, so it is better than a removal whenever a blank controller is waiting.
+  const blank = rows.find(mayJoin)?.id;
+  const replacing = (id: string): string | null => (blank === undefined ? null : commands.replace(id, blank));
   return rows.flatMap((row) =>
-    row.membership === 'none' ? outsiderReasons(row, leader) : insiderReasons(facts, row, leader),
+    row.membership === 'none'
+      ? outsiderReasons(row, leader, commands)
+      : insiderReasons(facts, row, leader, { remove: commands.remove(row.id), replace: replacing(row.id) }),
   );
 }
 
-function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason[] {
+/** The commands that take a lost member out of the cluster. `replace` is null without a blank controller. */
+interface Retirement {
+  readonly remove: string;
+  readonly replace: string | null;
+}
+
+function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
   const status = row.record?.status;
   if (status === undefined || row.silent) return [];
   switch (status.state) {
@@ -75,11 +97,13 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
             'info',
             'is blank, and is not joined automatically: its id belonged to a member that was removed.',
             leader.record.status.gates.includes('id-reuse')
-              ? `Join it as a new member: :join ${row.id}`
+              ? `Join it as a new member: ${commands.join(row.id)}`
               : 'Upgrade all members, then join it. Or start it with a new --id, and join that one.',
           ),
         ];
-      return [about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: :join ${row.id}`)];
+      return [
+        about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: ${commands.join(row.id)}`),
+      ];
     case 'removed':
       return [
         about(
@@ -120,7 +144,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null): readonly Reason
           'standalone',
           'warn',
           'is standalone: it serves routers without a cluster.',
-          `Make it the first member of a cluster, then join others: :migrate ${row.id}`,
+          `Make it the first member of a cluster, then join others: ${commands.migrate(row.id)}`,
         ),
       ];
     case 'starting':
@@ -140,9 +164,14 @@ function newerStateReason(row: MemberRow, state: string): Reason {
   return about(row, 'newer-state', 'info', sentence, 'Use a console of the same version.');
 }
 
-function insiderReasons(facts: ClusterFacts, row: MemberRow, leader: Leader | null): readonly Reason[] {
+function insiderReasons(
+  facts: ClusterFacts,
+  row: MemberRow,
+  leader: Leader | null,
+  { remove, replace }: Retirement,
+): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const found = [contactReason(row, leader), catchUpReason(row)];
+  const found = [contactReason(row, leader, replace ?? remove), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
     found.push(
@@ -151,7 +180,7 @@ function insiderReasons(facts: ClusterFacts, row: MemberRow, leader: Leader | nu
         'damaged',
         'bad',
         'has a damaged data directory.',
-        `:remove ${row.id}, reset its data directory, and join it again.`,
+        replace === null ? `${remove}, reset its data directory, and join it again.` : `Replace it: ${replace}`,
       ),
     );
   }
@@ -170,7 +199,7 @@ function insiderReasons(facts: ClusterFacts, row: MemberRow, leader: Leader | nu
 }
 
 /** Whether the member can be reached, as seen by this console and by the leader. */
-function contactReason(row: MemberRow, leader: Leader | null): Reason | null {
+function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: string): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
   // The leader does not reach the member and its last status is old, so that status does not prove that it runs.
@@ -193,7 +222,7 @@ function contactReason(row: MemberRow, leader: Leader | null): Reason | null {
           `(${row.membership}) ${how}.`,
           leader === null
             ? 'Start it, or fix its network. It cannot be removed while there is no leader.'
-            : `Start it, or fix its network. If it is lost for good: :remove ${row.id}`,
+            : `Start it, or fix its network. If it is lost for good: ${commandIfLost}`,
         );
   }
   if (progress === null) return null;
@@ -324,7 +353,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
 }
 
 /** Missing routers do not harm the cluster, but their users notice. */
-export function routerReasons(leader: Leader | null): readonly Reason[] {
+export function routerReasons(leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
   const { online, known } = leader?.record.status.routers ?? { online: 0, known: 0 };
   const away = known - online;
   if (away <= 0) return [];
@@ -333,7 +362,7 @@ export function routerReasons(leader: Leader | null): readonly Reason[] {
       code: 'routers-offline',
       level: 'info',
       sentence: `${formatCount(away)} of ${plural(known, 'router')} ${away === 1 ? 'is' : 'are'} not online.`,
-      remedy: 'List them with :routers offline. Check that they run and reach NATS.',
+      remedy: `List them with ${commands.offlineRouters}. Check that they run and reach NATS.`,
       node: null,
     },
   ];

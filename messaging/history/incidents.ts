@@ -177,8 +177,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       groups.close(event, at, noLeader, [event.leaderId ?? event.event_src_id, 'was elected', at]);
       return;
     case 'operation.finished':
-      if (event.operation?.state === 'failed' || event.message?.startsWith('failed:') === true)
-        readFailure(groups, event, at);
+      if (hasFailed(event)) readFailure(groups, event, at);
       return;
   }
 }
@@ -286,15 +285,19 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
   });
 }
 
+/** Release 0.1.0 publishes no `operation`. Its messages begin with the state, and can no longer change. */
+function hasFailed({ operation, message = '' }: ClusterEvent): boolean {
+  return operation === undefined ? message.startsWith('failed:') : operation.state === 'failed';
+}
+
 function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
-  const what = event.message?.replace(/^failed: /u, '') ?? 'an operation';
   const key = `operation ${event.operation?.id ?? eventKeyOf(event)}`;
   groups.open(event, at, {
     key,
     title: 'operation failed',
     weight: 2,
     startedAt: at,
-    told: [[`operation failed: ${what}`, '', at]],
+    told: [[`operation ${event.message ?? 'failed'}`, '', at]],
   });
   groups.close(event, at, key);
 }

@@ -6,6 +6,7 @@ import type {
   OperationView,
   StepRecord,
 } from '../../../messaging/schemas/operations.js';
+import { plural } from '../../presentation/format.js';
 import {
   impactRows,
   levelOfOperation,
@@ -34,6 +35,18 @@ export function findingLines(out: Output, findings: readonly Finding[]): readonl
   });
 }
 
+/** These checks say which data an operation uses or discards, so the operator reads them even if they passed. */
+const describing: ReadonlySet<string> = new Set(['file-whole', 'what-is-lost', 'what-routers-lose']);
+
+/** Warnings and failures in full. Checks that passed need no attention, so they take one line unless `verbose` is set. */
+function checkLines(out: Output, findings: readonly Finding[], verbose: boolean): readonly string[] {
+  const others = findings.filter(({ outcome, check }) => outcome !== 'ok' || describing.has(check));
+  const passed = findings.length - others.length;
+  if (verbose || passed === 0) return findingLines(out, findings);
+  const sum = `${plural(passed, 'check')} passed  ${out.style('dim', '(--verbose lists them)')}`;
+  return [`  ${out.style('good', tick)} ${sum}`, ...findingLines(out, others)];
+}
+
 export function impactLines(before: Impact, after: Impact): readonly string[] {
   return impactRows(before, after).map(
     (row) => `  ${row.name.padEnd(18)} ${row.before === row.after ? row.before : `${row.before} → ${row.after}`}`,
@@ -55,16 +68,25 @@ export function stepLines(out: Output, record: StepRecord, width: number): reado
   ];
 }
 
-/**
- * @param where names the cluster, after the title
- * @param list whether to list the entities that a restore would change
- */
-export function planLines(out: Output, plan: OperationPlan, where: string, list = false): readonly string[] {
+export interface PlanDetail {
+  /** Lists the checks that passed. */
+  readonly verbose?: boolean;
+  /** Lists the entities that a restore would change. */
+  readonly list?: boolean;
+}
+
+/** @param where names the cluster, after the title */
+export function planLines(
+  out: Output,
+  plan: OperationPlan,
+  where: string,
+  { verbose = false, list = false }: PlanDetail = {},
+): readonly string[] {
   return [
     `${out.style('bold', titleOf(plan))}${where}`,
     '',
     'Checks',
-    ...findingLines(out, plan.findings),
+    ...checkLines(out, plan.findings, verbose),
     ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
     '',
     'Effect',
@@ -76,7 +98,7 @@ export function planLines(out: Output, plan: OperationPlan, where: string, list 
   ];
 }
 
-export function operationLines(out: Output, operation: OperationView): readonly string[] {
+export function operationLines(out: Output, operation: OperationView, verbose: boolean): readonly string[] {
   const { error, steps, verifications } = operation;
   const stepsOf = (title: string, records: readonly StepRecord[]): readonly string[] =>
     records.length === 0 ? [] : ['', title, ...records.flatMap((step) => stepLines(out, step, out.wrapWidth))];
@@ -85,7 +107,7 @@ export function operationLines(out: Output, operation: OperationView): readonly 
     ...trailOf(operation).map(({ text }) => out.style('dim', text)),
     '',
     'Checks',
-    ...findingLines(out, operation.findings),
+    ...checkLines(out, operation.findings, verbose),
     '',
     'Effect',
     ...impactLines(operation.before, operation.after),

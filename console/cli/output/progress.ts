@@ -11,12 +11,14 @@ const elsewhereEveryMs = 5_000;
 export class ProgressLine {
   readonly #out: Output;
   readonly #what: string;
+  readonly #format: (amount: number) => string;
   readonly #startedAt = performance.now();
   #lastAt = this.#startedAt + firstAfterMs;
   #isDrawn = false;
   #done = 0;
 
-  constructor(out: Output, what: string) {
+  constructor(out: Output, what: string, format = formatCount) {
+    this.#format = format;
     this.#out = out;
     this.#what = what;
   }
@@ -30,7 +32,7 @@ export class ProgressLine {
     if (now < this.#lastAt) return;
     this.#lastAt = now + (isTerminal ? onTerminalEveryMs : elsewhereEveryMs);
     const percent = total === 0 ? '' : `  ${Math.floor((done / total) * 100)}%`;
-    const line = `${this.#what}: ${formatCount(done)} of ${formatCount(total)}${percent}, ${formatCount(this.perSecond())} a second`;
+    const line = `${this.#what}: ${this.#format(done)} of ${this.#format(total)}${percent}, ${this.#format(this.perSecond())} a second`;
     stderr.write(isTerminal ? `\r${line}\u001b[K` : `${line}\n`);
     this.#isDrawn = isTerminal;
   };

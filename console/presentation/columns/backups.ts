@@ -17,9 +17,7 @@ export function backupState(row: MemberRow, now: number): Cell {
   if (backup === null) return stateCell('info', 'none planned', 'dim');
   if (backup.failure !== null) return stateCell('bad', 'failed');
   if (now - backup.nextAt > backup.everyMs) return stateCell('warn', 'overdue');
-  return backup.last === null
-    ? stateCell('info', 'none yet')
-    : stateCell('ok', 'verified');
+  return backup.last === null ? stateCell('info', 'none yet') : stateCell('ok', 'verified');
 }
 
 /**
@@ -122,4 +120,3 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     },
   },
 ];
-

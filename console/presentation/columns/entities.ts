@@ -52,4 +52,3 @@ export const entityColumns: readonly Column<Entity>[] = [
     }),
   },
 ];
-

@@ -193,4 +193,3 @@ function heard(ageMs: number | null): Cell {
   if (ageMs === null) return { text: 'never', tone: 'bad' };
   return ageMs <= staleAfterMs ? { text: 'now', tone: 'dim' } : { text: `${formatDuration(ageMs)}`, tone: 'warn' };
 }
-

@@ -27,7 +27,13 @@ export const operationColumns = {
     cell: (row) => ({ text: operationTitle(row), plain: titleOf(row), tone: 'strong' }),
     by: (row) => operationTitle(row),
   },
-  state: { key: 'state', title: 'State', width: 14, cell: (row) => ({ ...operationState(row), plain: row.state }), by: (row) => row.state },
+  state: {
+    key: 'state',
+    title: 'State',
+    width: 14,
+    cell: (row) => ({ ...operationState(row), plain: row.state }),
+    by: (row) => row.state,
+  },
   id: { key: 'id', title: 'Id', width: 8, dropOrder: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
   took: {
     key: 'took',
@@ -68,4 +74,3 @@ export const operationColumns = {
     cell: (row) => ({ text: row.error?.message ?? '' }),
   },
 } satisfies Columns<OperationView, Observation>;
-

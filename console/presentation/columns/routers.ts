@@ -41,9 +41,7 @@ export function routerSync(router: RouterView): Cell {
   if (router.contents === 'checking') return stateCell('info', 'checking', 'dim');
   if (router.position === null) return stateCell('info', 'empty', 'dim');
   // The position of an offline router is unknown.
-  return router.online
-    ? stateCell('warn', 'behind')
-    : stateCell('info', 'unknown', 'dim');
+  return router.online ? stateCell('warn', 'behind') : stateCell('info', 'unknown', 'dim');
 }
 
 /** Scripts get `unknown` for every offline router that is not in sync. */
@@ -156,11 +154,11 @@ export const routerColumns = {
 
 /** The only column that needs the statuses of the controllers. */
 export const behindColumn: Column<RouterView, ClusterFacts> = {
-    key: 'behind',
-    title: 'Behind',
-    width: 7,
-    align: 'right',
-    dropOrder: 3,
-    cell: (row, facts) => numberCell(routerBehind(row, newestChange(facts))),
-    by: (row) => -(row.position?.index ?? -1),
-  };
+  key: 'behind',
+  title: 'Behind',
+  width: 7,
+  align: 'right',
+  dropOrder: 3,
+  cell: (row, facts) => numberCell(routerBehind(row, newestChange(facts))),
+  by: (row) => -(row.position?.index ?? -1),
+};

@@ -13,7 +13,9 @@ export const snapshotColumns = {
     width: 19,
     dropOrder: 1,
     cell: ({ createdAt }) =>
-      createdAt === null ? none : { text: formatTime(createdAt), plain: `${new Date(createdAt).toISOString().slice(0, 19)}Z` },
+      createdAt === null
+        ? none
+        : { text: formatTime(createdAt), plain: `${new Date(createdAt).toISOString().slice(0, 19)}Z` },
     by: (row) => row.createdAt ?? 0,
   },
   node: {
@@ -49,7 +51,9 @@ export const snapshotColumns = {
     width: 9,
     dropOrder: 2,
     cell: ({ origin, problem }) =>
-      problem === null ? { text: origin ?? '-', tone: 'dim' } : { text: origin ?? '-', plain: 'unreadable', tone: 'bad' },
+      problem === null
+        ? { text: origin ?? '-', tone: 'dim' }
+        : { text: origin ?? '-', plain: 'unreadable', tone: 'bad' },
     by: (row) => row.origin ?? '',
   },
   name: {
@@ -59,7 +63,9 @@ export const snapshotColumns = {
     width: 16,
     widthMax: 80,
     cell: (row) =>
-      row.problem === null ? { text: row.name } : { text: `${glyphs.bad} ${row.name}: ${row.problem}`, plain: row.name, tone: 'bad' },
+      row.problem === null
+        ? { text: row.name }
+        : { text: `${glyphs.bad} ${row.name}: ${row.problem}`, plain: row.name, tone: 'bad' },
     by: (row) => row.name,
   },
 } satisfies Columns<ListedSnapshot>;

@@ -1,5 +1,6 @@
 /** The line that asks for a name before a change. */
 
+import { quotedConfirmation } from '../../presentation/confirmation.js';
 import { cells, cutMiddle } from '../../presentation/text.js';
 import { clusterText } from '../../state/data/contexts.js';
 import type { TextInput } from '../../state/input/text-input.js';
@@ -9,7 +10,9 @@ import type { Spans } from './line.js';
 import type { Viewport } from './viewport.js';
 
 /** The cluster that a dialog would change. */
-export interface Target extends Pick<State, 'cluster' | 'origin' | 'locked'> {
+export interface Target extends Pick<State, 'cluster' | 'origin'> {
+  /** Why this operator may change nothing, whatever the state of the cluster; null if there is no such reason. */
+  readonly withheld: string | null;
   /** Why nothing can be changed now; null if changes are possible. */
   readonly barred: string | null;
 }
@@ -25,7 +28,7 @@ export function confirmationSpans(
   purpose: string,
   input: TextInput,
 ): Spans {
-  const room = width - cells(` Type ${word}: ▏`) - Math.max(cells(word), cells(input.text));
+  const room = width - cells(` Type ${quotedConfirmation(word)}: ▏`) - Math.max(cells(word), cells(input.text));
   const inCluster = ` to ${purpose} in cluster ${target.cluster}`;
   const source = cutMiddle(target.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
   const questions = [
@@ -36,7 +39,7 @@ export function confirmationSpans(
   ];
   return [
     { text: ' Type ' },
-    { text: word, tone: 'key' },
+    { text: quotedConfirmation(word), tone: 'key' },
     { text: `${questions.find((each) => cells(each) <= room) ?? ''}: ` },
     ...inputSpans(input),
   ];

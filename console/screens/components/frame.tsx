@@ -50,7 +50,7 @@ function headerSpans(state: State, spoken: boolean): Spans {
   ]);
   const right: Span[] = [
     { text: state.operator, tone: 'dim' },
-    { text: state.locked ? '  locked' : '', tone: 'warn' },
+    { text: state.readOnly ? '  read-only' : state.locked ? '  locked' : '', tone: 'warn' },
     { text: spoken ? '' : `  ${formatClock(state.now)} `, tone: 'dim' },
   ];
   return justify(
@@ -92,11 +92,11 @@ function operationCrumb({ operations }: State, id: string): string {
 }
 
 function HealthLine({ state }: { readonly state: State }) {
-  const { level, sentence } = judgeHealth(state);
+  const { level, sentence, brief = sentence } = judgeHealth(state);
   const { columns } = state.size;
   const whole = ` ${glyphs[level]} ${sentence} `;
   // On a narrow screen, the number of failures that the cluster survives matters more than the name of its leader.
-  const text = cells(whole) < columns ? whole : whole.replace(/, leader [^\s,]+,/u, ',');
+  const text = cells(whole) < columns ? whole : ` ${glyphs[level]} ${brief} `;
   return <Line spans={[{ text: ' ' }, { text, tone: badgeTone(level) }]} width={columns} />;
 }
 

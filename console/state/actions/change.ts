@@ -6,6 +6,7 @@
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { quotedConfirmation } from '../../presentation/confirmation.js';
 import { entityYaml, fieldChanges, parseDocuments, patchOf } from '../../presentation/entity-document.js';
 import { clean } from '../../presentation/text.js';
 import { clusterText } from '../data/contexts.js';
@@ -26,9 +27,14 @@ function withChange(state: State, dialog: ChangeOverlay, change: Partial<ChangeO
   return withView(state, { overlay: { ...dialog, ...change } });
 }
 
-/** The text to type as confirmation: the entity's present name, or its new one when it is created. */
-export function confirmationOf({ base, document }: ChangeOverlay): string {
+/** The entity's present name, or its new one when it is created. */
+export function nameOf({ base, document }: ChangeOverlay): string {
   return base?.name ?? document?.name ?? '';
+}
+
+/** The text to type. A deletion names the action too, so that it is not confirmed in place of an edit. */
+export function confirmationOf(dialog: ChangeOverlay): string {
+  return dialog.aim === 'delete' ? `delete ${nameOf(dialog)}` : nameOf(dialog);
 }
 
 export function beginUpdate(state: State, entity: Entity): Step<State> {
@@ -110,7 +116,8 @@ export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> 
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const name = confirmationOf(dialog);
-  if (clean(dialog.input.text) !== clean(name)) return [flash(state, 'info', `Type ${name} to confirm.`), []];
+  if (clean(dialog.input.text) !== clean(name))
+    return [flash(state, 'info', `Type ${quotedConfirmation(name)} to confirm.`), []];
   const count = state.count + 1;
   return write({ ...state, count }, dialog, `${state.nonce}-${count}`);
 }

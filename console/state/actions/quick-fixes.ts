@@ -1,9 +1,9 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { judgeHealth } from '../../../messaging/health/judge.js';
-import { membersOf } from '../../../messaging/health/members.js';
+import { mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
 import { withOperation } from '../../presentation/operation-reasons.js';
+import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
 import type { State } from '../state.js';
 
@@ -20,7 +20,7 @@ export const mendsMax = 9;
 
 /** Reasons from the cluster's health, and operations that are running or have failed. */
 export function reasonsOf(state: State): readonly Reason[] {
-  const { reasons } = judgeHealth(state);
+  const { reasons } = healthOf(state);
   return state.connection.up ? withOperation(reasons, operationsOf(state)[0], state.now) : reasons;
 }
 
@@ -56,7 +56,7 @@ function commandFor(state: State, { code, node, operation }: Reason): string | n
       return `join ${node}`;
     case 'single-voter':
     case 'even-voters': {
-      const blank = membersOf(state).find((row) => row.record?.status.state === 'blank' && !row.silent);
+      const blank = membersOf(state).find(mayJoin);
       return blank === undefined ? 'add controller' : `join ${blank.id}`;
     }
     case 'standalone':

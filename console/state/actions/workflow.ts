@@ -3,6 +3,8 @@
  * confirmation can be typed only if no check failed. The leader decides whether an operation may run.
  */
 import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../messaging/index.js';
+import { keysIn } from '../../keys.js';
+import { quotedConfirmation } from '../../presentation/confirmation.js';
 import { takeOperation } from '../data/operations.js';
 import { flash } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
@@ -11,6 +13,7 @@ import type { Answer, Request, Step } from '../messages.js';
 import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
 import { type State, withView } from '../state.js';
 import { isUncertain } from './change.js';
+import { withheldBy } from './offers.js';
 
 export function withDialog(state: State, dialog: WorkflowOverlay, change: Partial<WorkflowOverlay>): State {
   return withView(state, { overlay: { ...dialog, ...change } });
@@ -20,8 +23,10 @@ export function dialogOf(state: State): WorkflowOverlay | null {
   return state.view.overlay?.kind === 'workflow' ? state.view.overlay : null;
 }
 
-/** The text to type before an operation is cancelled. */
-export const cancelWord = 'cancel';
+/** The text to type names the action as well as its target, so that `remove n3` is not confirmed in place of `replace n3`. */
+export function wordsToConfirm({ phase }: WorkflowOverlay): string {
+  return phase.step === 'planned' ? `${phase.plan.parameters.workflow} ${phase.plan.confirmation}`.trim() : 'cancel';
+}
 
 /** Opens the dialog and asks the leader to run the checks. */
 export function beginWorkflow(state: State, parameters: WorkflowParameters, file?: SnapshotPlace): Step<State> {
@@ -99,10 +104,15 @@ export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
   const { phase } = dialog;
   if (phase.step !== 'planned' && phase.step !== 'asking') return [state, []];
   const plan = phase.step === 'planned' ? phase.plan : null;
-  if (plan?.mayRun === false) return [flash(state, 'warn', 'A check failed. Fix the problem, then check again: r'), []];
-  if (state.locked) return [flash(state, 'warn', 'The console is locked: nothing can be changed.', ':unlock'), []];
-  const word = plan?.confirmation ?? cancelWord;
-  if (dialog.input.text.trim() !== word) return [flash(state, 'info', `Type ${word} to confirm.`), []];
+  if (plan?.mayRun === false) {
+    const key = keysIn(state.keymap, ['progress'], ['again']);
+    return [flash(state, 'warn', `A check failed. Fix the problem, then check again: ${key}`), []];
+  }
+  const withheld = withheldBy(state);
+  if (withheld !== null) return [flash(state, 'warn', `Nothing can be changed: ${withheld}`), []];
+  const words = wordsToConfirm(dialog);
+  if (dialog.input.text.trim() !== words)
+    return [flash(state, 'info', `Type ${quotedConfirmation(words)} to confirm.`), []];
   const count = state.count + 1;
   return start({ ...state, count }, dialog, plan, `${state.nonce}-${count}`);
 }

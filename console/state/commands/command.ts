@@ -19,7 +19,13 @@ export function plain(id: string, title: string, words: string, run: Command['ru
   return { id, title, words, changes: false, blocked: null, run };
 }
 
-export function changing(id: string, title: string, words: string, blocked: string | null, run: Command['run']): Command {
+export function changing(
+  id: string,
+  title: string,
+  words: string,
+  blocked: string | null,
+  run: Command['run'],
+): Command {
   return { id, title, words, changes: true, blocked, run };
 }
 

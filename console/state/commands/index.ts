@@ -27,8 +27,6 @@ export function findCommand(state: State, id: string): Command | null {
 
 export function runCommand(state: State, command: Command): Step<State> {
   const closed = withView(state, { overlay: null });
-  if (command.blocked !== null)
-    return flashed(closed, 'warn', `${command.title}: ${command.blocked}`);
+  if (command.blocked !== null) return flashed(closed, 'warn', `${command.title}: ${command.blocked}`);
   return command.run(closed);
 }
-

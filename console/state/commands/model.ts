@@ -120,4 +120,3 @@ export function modelCommands(state: State): readonly Command[] {
   );
   return [...here, ...past, ...creates, ...exchangeCommands()];
 }
-

@@ -34,4 +34,3 @@ export function operationCommands(state: State): readonly Command[] {
     );
   });
 }
-

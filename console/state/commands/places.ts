@@ -10,7 +10,7 @@ import { type Command, plain } from './command.js';
 import { setFilter } from './view.js';
 
 /** Words by which people look for a screen that has another title. */
-const screenWords: Partial<Record<(typeof numbered)[number], string>> = { history: 'incidents past timeline happened' };
+const screenWords: Partial<Record<(typeof numbered)[number], string>> = { history: 'past timeline happened' };
 
 export function placeCommands(state: State): readonly Command[] {
   return [
@@ -22,6 +22,9 @@ export function placeCommands(state: State): readonly Command[] {
       plain(screen, `Go to ${screenTitles[screen]}`, `screen ${(index + 1) % 10} ${screenWords[screen] ?? ''}`, (now) =>
         goTo(now, screen),
       ),
+    ),
+    plain('incidents', 'Show what went wrong, for how long, and why', 'outages failures', (now) =>
+      open(now, { screen: 'incidents' }),
     ),
     plain('context', 'Show all clusters, and switch to one', 'contexts switch ctx', (now) =>
       open(now, { screen: 'contexts' }),
@@ -45,4 +48,3 @@ export function placeCommands(state: State): readonly Command[] {
       ),
   ];
 }
-

@@ -70,4 +70,3 @@ export function takeSnapshotAnswer(state: State, answer: Extract<Answer, { verb:
   const what = `${answer.request.node} wrote a snapshot: ${formatBytes(sizeBytes)} at ${formatPosition(position)}`;
   return [flash({ ...state, snapshots: { ...state.snapshots, notBefore: state.now } }, 'ok', what, path), []];
 }
-

@@ -13,11 +13,13 @@ export function viewCommands(state: State): readonly Command[] {
   const commands: Command[] = [
     state.locked
       ? plain('unlock', 'Unlock: allow changes of the cluster', 'write readonly', (now) =>
-          flashed(
-            { ...now, locked: false },
-            'ok',
-            'Unlocked: changes are possible, each after its checks and a typed name.',
-          ),
+          now.readOnly
+            ? flashed({ ...now, locked: false }, 'warn', `Unlocked, but ${now.operator} has read-only access.`)
+            : flashed(
+                { ...now, locked: false },
+                'ok',
+                'Unlocked: changes are possible, each after its checks and a confirmation.',
+              ),
         )
       : plain('lock', 'Lock: allow no change of the cluster', 'readonly read-only', (now) =>
           flashed({ ...now, locked: true }, 'ok', 'Locked: nothing can be changed from this console.'),
@@ -80,4 +82,3 @@ export function openMends(state: State): Step<State> {
   const items = commands.map((command, at) => ({ command, digit: at + 1 }));
   return openMenu(state, 'Fixes', items);
 }
-

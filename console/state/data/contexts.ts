@@ -1,9 +1,9 @@
 /** The list of other clusters, one per context, with their health; and switching to one of them. */
 import type { ContextMark } from '../../cli/config/contexts.js';
+import { type Column, none } from '../../presentation/columns/column.js';
 import { glyphs, type Tone } from '../../theme.js';
 import type { ContextRow, ContextView } from '../clusters.js';
 import { flash, flashed } from '../input/navigation.js';
-import { type Column, none } from '../../presentation/columns/column.js';
 import type { Answered, Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
 

@@ -23,6 +23,7 @@ const routerCounters: Readonly<Record<string, string>> = {
   bufferOverflows: 'times that too many changes were waiting',
   changesFetched: 'missed changes fetched later',
   conflicts: 'changes refused: from a conflicting history',
+  continuations: 'migrations and restores followed without a reload',
   duplicates: 'changes ignored: received before',
   endpointsAccepted: 'lists of controllers accepted',
   endpointsRefused: 'lists of controllers refused as invalid',

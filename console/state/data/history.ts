@@ -32,7 +32,7 @@ export function pollHistory(state: State): Step<State> {
   const effects = Object.values(groups).map((kinds) =>
     pollRequest({ verb: 'history.list', params: { kinds: [...kinds], limit: historyRowsMax / 2 } }),
   );
-  return [{ ...state, history: { ...history, pending: effects.length } }, effects];
+  return [{ ...state, history: { ...history, pending: effects.length, isPartial: false } }, effects];
 }
 
 export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
@@ -40,11 +40,13 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
     const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
     // A missing permission will not change soon, so wait longer.
     const pauseMs = error.code === 'nats-refused' ? historyPollMs : historyRetryMs;
-    return { ...state, history: failed(state.history, state.now, error, pauseMs) };
+    return { ...state, history: failed({ ...state.history, isPartial: true }, state.now, error, pauseMs) };
   }
-  const { events, keptSince } = outcome.value;
+  const { events, keptSince, more } = outcome.value;
   const rows = events.map((event) => eventRowOf(event, state.now));
-  return { ...state, history: withRows(answered({ ...state.history, keptSince }, state.now, historyPollMs), rows) };
+  const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? state.now) : 0);
+  const history = answered({ ...state.history, keptSince, completeSince }, state.now, historyPollMs);
+  return { ...state, history: withRows(history, rows) };
 }
 
 /** Adds events in any order; those that are there already are left out. */
@@ -88,7 +90,7 @@ export function historyRows(state: Pick<State, 'history'>): readonly HistoryRow[
   return rows;
 }
 
-function rowOfIncident(incident: Incident): IncidentRow {
+export function rowOfIncident(incident: Incident): IncidentRow {
   const { title, cause, startedAt, endedAt, events, id } = incident;
   const last = events.at(-1)?.timestamp;
   const took = endedAt === null ? 'ongoing' : inSeconds(endedAt - startedAt);

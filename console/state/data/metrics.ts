@@ -3,23 +3,12 @@
  * the controller's own counters and clock.
  */
 
-import { lagOf } from '../../../messaging/health/members.js';
-import type { NodeStatus } from '../../../messaging/index.js';
-import { type Point, rateBetween, record, type Series } from './series.js';
+import { type ReadingName, type Readings, readingNames } from '../../../messaging/health/readings.js';
+import type { ApiResult } from '../../../messaging/schemas/api.js';
+import { type Point, precededBy, rateBetween, record, type Series } from './series.js';
 
-export const metricKeys = [
-  'commits',
-  'proposals',
-  'commitP50',
-  'commitP99',
-  'syncP99',
-  'applyLag',
-  'replicationLag',
-  'reads',
-  'requests',
-  'routers',
-] as const;
-export type MetricKey = (typeof metricKeys)[number];
+export const metricKeys = readingNames;
+export type MetricKey = ReadingName;
 export type MetricSeries = Readonly<Partial<Record<MetricKey, Series>>>;
 
 /** Counters at one moment, from which the next rates are calculated. */
@@ -34,79 +23,32 @@ interface Metric {
   readonly kind: 'rate' | 'milliseconds' | 'entries' | 'count';
   /** Description of the chart. */
   readonly explains: string;
-  /** Null if the status does not report the value. */
-  readonly from: (status: NodeStatus) => number | null;
 }
 
 export const metrics: Readonly<Record<MetricKey, Metric>> = {
-  commits: {
-    title: 'Commits/s',
-    kind: 'rate',
-    explains: 'entries committed',
-    from: (status) => status.raft?.commit ?? null,
-  },
-  proposals: {
-    title: 'Proposals/s',
-    kind: 'rate',
-    explains: 'entries that it proposed as leader',
-    from: (status) => status.counters['proposals'] ?? null,
-  },
-  commitP50: {
-    title: 'Commit p50',
-    kind: 'milliseconds',
-    explains: 'from proposal to commit, over the minute before',
-    from: (status) => status.latency.commitP50Ms,
-  },
-  commitP99: {
-    title: 'Commit p99',
-    kind: 'milliseconds',
-    explains: 'the slowest hundredth of them',
-    from: (status) => status.latency.commitP99Ms,
-  },
+  commits: { title: 'Commits/s', kind: 'rate', explains: 'entries committed' },
+  proposals: { title: 'Proposals/s', kind: 'rate', explains: 'entries that it proposed as leader' },
+  commitP50: { title: 'Commit p50', kind: 'milliseconds', explains: 'from proposal to commit, over the minute before' },
+  commitP99: { title: 'Commit p99', kind: 'milliseconds', explains: 'the slowest hundredth of them' },
   syncP99: {
     title: 'Disk sync p99',
     kind: 'milliseconds',
     explains: 'writes of its log to disk, over the minute before',
-    from: (status) => status.latency.syncP99Ms,
   },
-  applyLag: {
-    title: 'Apply lag',
-    kind: 'entries',
-    explains: 'committed and not yet in its model',
-    from: ({ raft }) => (raft === null ? null : Math.max(0, raft.commit - raft.applied)),
-  },
-  replicationLag: {
-    title: 'Replication lag',
-    kind: 'entries',
-    explains: 'of the follower that is furthest behind',
-    from: (status) => replicationLag(status),
-  },
-  reads: {
-    title: 'Reads/s',
-    kind: 'rate',
-    explains: 'linearizable reads',
-    from: (status) => status.counters['reads'] ?? null,
-  },
-  requests: {
-    title: 'Requests/s',
-    kind: 'rate',
-    explains: 'requests that it answered',
-    from: (status) => status.counters['requests'] ?? null,
-  },
-  routers: {
-    title: 'Routers online',
-    kind: 'count',
-    explains: 'as it hears them',
-    from: (status) => (status.state === 'member' || status.state === 'standalone' ? status.routers.online : null),
-  },
+  applyLag: { title: 'Apply lag', kind: 'entries', explains: 'committed and not yet in its model' },
+  replicationLag: { title: 'Replication lag', kind: 'entries', explains: 'of the follower that is furthest behind' },
+  reads: { title: 'Reads/s', kind: 'rate', explains: 'linearizable reads' },
+  requests: { title: 'Requests/s', kind: 'rate', explains: 'requests that it answered' },
+  routers: { title: 'Routers online', kind: 'count', explains: 'as it hears them' },
 };
 
-/** Only a leader knows the lag of the others. */
-function replicationLag({ raft, node }: NodeStatus): number | null {
-  if (raft === null || raft.role !== 'leader') return null;
-  const lags = raft.progress.filter((each) => each.id !== node).flatMap((each) => lagOf(each) ?? []);
-  return lags.length === 0 ? null : Math.max(...lags);
+/** The readings of one status, and their time by the controller's clock. */
+export interface Sample {
+  readonly atMs: number;
+  readonly readings: Partial<Readings>;
 }
+
+export const unmeasured: Measured = { mark: null, series: {} };
 
 export interface Measured {
   readonly mark: CounterMark | null;
@@ -114,11 +56,11 @@ export interface Measured {
 }
 
 /** Adds a status to the metrics. After a restart of the controller (`continues` is false), its counters start anew. */
-export function measured(before: Measured, status: NodeStatus, now: number, continues: boolean): Measured {
+export function measured(before: Measured, sample: Sample, now: number, continues: boolean): Measured {
   const second = Math.floor(now / 1_000);
-  const mark = markOf(status);
+  const mark = markOf(sample);
   const from = continues ? before.mark : null;
-  const gauges = addGauges(before.series, status, second);
+  const gauges = addGauges(before.series, sample, second);
   if (from === null) return { mark, series: gauges };
   const rates = ratesBetween(from, mark);
   if (rates === null) return { mark: from, series: gauges };
@@ -130,20 +72,30 @@ export function measured(before: Measured, status: NodeStatus, now: number, cont
   return { mark, series };
 }
 
-function markOf(status: NodeStatus): CounterMark {
-  const values: Partial<Record<MetricKey, number>> = {};
-  for (const key of metricKeys) {
-    const value = metrics[key].kind === 'rate' ? metrics[key].from(status) : null;
-    if (value !== null) values[key] = value;
-  }
-  return { atMs: status.at, values };
+/** Adds the samples that a controller kept from before the console heard it. */
+export function withPast(present: Measured, { agesMs, values }: ApiResult<'metrics.recent'>, now: number): Measured {
+  const past = agesMs.reduce((before, ageMs, at) => {
+    const readings = Object.fromEntries(metricKeys.map((key) => [key, values[key]?.[at] ?? null]));
+    return measured(before, { atMs: now - ageMs, readings }, now - ageMs, true);
+  }, unmeasured);
+  const series = metricKeys.map((key) => [key, precededBy(present.series[key] ?? [], past.series[key] ?? [])]);
+  return { mark: present.mark, series: Object.fromEntries(series) };
 }
 
-function addGauges(series: MetricSeries, status: NodeStatus, second: number): MetricSeries {
+function markOf({ atMs, readings }: Sample): CounterMark {
+  const values: Partial<Record<MetricKey, number>> = {};
+  for (const key of metricKeys) {
+    const value = metrics[key].kind === 'rate' ? (readings[key] ?? null) : null;
+    if (value !== null) values[key] = value;
+  }
+  return { atMs, values };
+}
+
+function addGauges(series: MetricSeries, { readings }: Sample, second: number): MetricSeries {
   const next: Partial<Record<MetricKey, Series>> = { ...series };
   for (const key of metricKeys) {
     if (metrics[key].kind === 'rate') continue;
-    const value = metrics[key].from(status);
+    const value = readings[key] ?? null;
     if (value !== null) next[key] = record(next[key] ?? [], second, value);
   }
   return next;

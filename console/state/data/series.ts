@@ -18,6 +18,12 @@ export function record(series: Series, second: number, value: number): Series {
   return [...kept.slice(-(seriesMax - 1)), { second, value }];
 }
 
+/** Puts the points of `past` that are older than the series before it. */
+export function precededBy(series: Series, past: Series): Series {
+  const first = series[0]?.second ?? Number.POSITIVE_INFINITY;
+  return [...past.filter(({ second }) => second < first), ...series].slice(-seriesMax);
+}
+
 /** The last `count` seconds up to `untilSecond`, one slot each; null without a measurement. */
 export function slots(series: Series, untilSecond: number, count: number): readonly (number | null)[] {
   const found = new Map(series.map((point) => [point.second, point.value]));

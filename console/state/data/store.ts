@@ -1,12 +1,13 @@
 /** Stores what the cluster reports in the state: statuses and events. Every store is bounded. */
 
 import { ageOf, heard, isOvertaken } from '../../../messaging/health/members.js';
+import { readingsOf } from '../../../messaging/health/readings.js';
 import type { NodeStatus, QuorateEvent } from '../../../messaging/index.js';
 import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
 import type { EventData, EventRow, NodeRecord, RouterData, State } from '../state.js';
 import { withRows } from './history.js';
-import { measured } from './metrics.js';
+import { measured, unmeasured } from './metrics.js';
 import { applyChanges } from './model-data.js';
 import { record } from './series.js';
 
@@ -28,8 +29,8 @@ function recordOf(now: number, status: NodeStatus, before: NodeRecord | undefine
   return {
     ...heard(status, now, before),
     measured: measured(
-      before?.measured ?? { mark: null, series: {} },
-      status,
+      before?.measured ?? unmeasured,
+      { atMs: status.at, readings: readingsOf(status) },
       now,
       before?.status.incarnation === status.incarnation,
     ),

@@ -1,10 +1,9 @@
 /** Handles keys. The key table maps a key to an action; this file carries the action out on the current screen. */
 import { type Action, type KeyContext, keyFor, keysIn } from '../../keys.js';
 import { byText } from '../../presentation/format.js';
+import { mayTypeUndo } from '../actions/undo.js';
 import { editHere, openChanges, undoHere } from '../commands/model.js';
 import { openMends, setFilter, togglePause } from '../commands/view.js';
-import { openActions, openSelected } from './selected-row.js';
-import { mayTypeUndo } from '../actions/undo.js';
 import { windowsMinutes } from '../data/metrics.js';
 import { chooseKind, filterModel, kindsOf } from '../data/model-data.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
@@ -17,6 +16,7 @@ import { type ListName, placeOf, type State, type View, withView } from '../stat
 import { edited, scrolled, stride } from './moves.js';
 import { back, backToLast, flash, flashed, goTo, listOf, numbered } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';
+import { openActions, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
 
 /** Contexts in which keys are looked up, the innermost first. */
@@ -54,6 +54,7 @@ export function contextsOf(state: State): readonly KeyContext[] {
       return ['backups', 'text', 'everywhere'];
     case 'contexts':
     case 'history':
+    case 'incidents':
     case 'routers':
       return ['list', 'everywhere'];
     case 'router':
@@ -107,7 +108,7 @@ export function paste(state: State, text: string): Step<State> {
     return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
   // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
   if (overlay?.kind === 'workflow' || overlay?.kind === 'change' || overlay?.kind === 'undo')
-    return flashed(state, 'info', 'Type the name: pasting does not confirm.');
+    return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');
   return [state, []];
 }
 

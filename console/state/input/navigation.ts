@@ -51,6 +51,7 @@ export const screenTitles: Readonly<Record<ScreenName, string>> = {
   snapshot: 'Snapshot',
   contexts: 'Contexts',
   history: 'History',
+  incidents: 'Incidents',
   moment: 'Details',
 };
 
@@ -68,6 +69,7 @@ export function listOf(state: State): ListName | null {
     case 'operations':
     case 'contexts':
     case 'history':
+    case 'incidents':
       return screen;
     case 'backups':
       return 'snapshots';

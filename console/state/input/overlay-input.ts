@@ -1,11 +1,11 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
 import { type Action, keyFor } from '../../keys.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
+import { inUndo } from '../actions/undo.js';
+import { askAgain, confirm, withDialog } from '../actions/workflow.js';
 import type { Command } from '../commands/command.js';
 import { commandsOf, findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
-import { inUndo } from '../actions/undo.js';
-import { askAgain, confirm, withDialog } from '../actions/workflow.js';
 import { prepareRestore } from '../data/snapshots.js';
 import { bodyRows } from '../layout.js';
 import { historyMax } from '../limits.js';

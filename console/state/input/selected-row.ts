@@ -4,6 +4,7 @@ import { openControllerActions } from '../commands/controllers.js';
 import { openOperationActions } from '../commands/operations.js';
 import { openSnapshotActions } from '../commands/snapshots.js';
 import { switchTo } from '../data/contexts.js';
+import { rowOfIncident } from '../data/history.js';
 import { selectedRow } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
@@ -42,6 +43,10 @@ export function openSelected(state: State): Step<State> {
     case 'history': {
       const row = selectedRow(state, list);
       return row === null ? [state, []] : open(state, { screen: 'moment', row });
+    }
+    case 'incidents': {
+      const row = selectedRow(state, list);
+      return row === null ? [state, []] : open(state, { screen: 'moment', row: rowOfIncident(row) });
     }
     case 'model': {
       const row = selectedRow(state, list);

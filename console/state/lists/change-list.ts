@@ -37,4 +37,3 @@ function isOutdated(state: State): boolean {
     newest !== null && (newest.index > (position?.index ?? -1) || newest.timeline.epoch !== position?.timeline.epoch);
   return readAt === null || isNewer;
 }
-

@@ -61,6 +61,8 @@ function ofRow(state: State, list: NonNullable<ReturnType<typeof listOf>>): Copi
       return json('the context', selectedRow(state, list));
     case 'history':
       return ofHistory(selectedRow(state, list));
+    case 'incidents':
+      return json('the incident', selectedRow(state, list));
   }
 }
 
@@ -115,6 +117,7 @@ function ofPlace(state: State): Copied | null {
     case 'backups':
     case 'contexts':
     case 'history':
+    case 'incidents':
     case 'new-controller':
       return null;
   }

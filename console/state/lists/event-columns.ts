@@ -66,4 +66,3 @@ export const historyColumns: readonly Column<HistoryRow>[] = [
   },
   ...happenedColumns,
 ];
-

@@ -4,24 +4,26 @@
  */
 
 import { keepersOf, type MemberRow, membersOf } from '../../../messaging/health/members.js';
+import type { Incident } from '../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { keyFor } from '../../keys.js';
-import { changeText } from '../../presentation/past-changes.js';
-import { operationTitle } from '../../presentation/workflow-names.js';
-import type { ContextRow } from '../clusters.js';
-import { contextColumns } from '../data/contexts.js';
-import { historyRows } from '../data/history.js';
-import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
-import type { EventRow, HistoryRow, ListName, State } from '../state.js';
 import { backupColumns } from '../../presentation/columns/backups.js';
 import { changeColumns } from '../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../presentation/columns/column.js';
 import { entityColumns } from '../../presentation/columns/entities.js';
+import { incidentColumns } from '../../presentation/columns/incidents.js';
 import { memberColumns, memberRole, memberState } from '../../presentation/columns/members.js';
 import { operationColumns } from '../../presentation/columns/operations.js';
 import { behindColumn, routerColumns, routerState, routerSync } from '../../presentation/columns/routers.js';
 import { snapshotColumns } from '../../presentation/columns/snapshots.js';
+import { changeText } from '../../presentation/past-changes.js';
+import { operationTitle } from '../../presentation/workflow-names.js';
+import type { ContextRow } from '../clusters.js';
+import { contextColumns } from '../data/contexts.js';
+import { historyRows, knownIncidents } from '../data/history.js';
+import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
+import type { EventRow, HistoryRow, ListName, State } from '../state.js';
 import { eventColumns, historyColumns } from './event-columns.js';
 
 export interface Table<Row> {
@@ -40,7 +42,20 @@ const members: Table<MemberRow> = {
   id: (row) => row.id,
   search: (row) =>
     `${row.id} ${row.name} ${memberState(row).text} ${memberRole(row).text} ${row.record?.status.version ?? ''}`,
-  columns: pickColumns(memberColumns, ['id', 'state', 'role', 'term', 'commit', 'applied', 'lag', 'contact', 'version', 'name', 'up', 'age']),
+  columns: pickColumns(memberColumns, [
+    'id',
+    'state',
+    'role',
+    'term',
+    'commit',
+    'applied',
+    'lag',
+    'contact',
+    'version',
+    'name',
+    'up',
+    'age',
+  ]),
   follows: false,
   empty: () => 'No controller has been heard yet.',
 };
@@ -65,7 +80,7 @@ const events: Table<EventRow> = {
   search: (row) => row.search,
   columns: eventColumns,
   follows: true,
-  empty: ({ keymap }) => `No new event yet. Earlier ones are in History (${keyFor(keymap, 'history')}).`,
+  empty: ({ keymap }) => `No recent event. Earlier ones are in History (${keyFor(keymap, 'history')}).`,
 };
 
 export const tables = {
@@ -103,6 +118,15 @@ export const tables = {
     empty: ({ history: { readAt, error } }: State) =>
       readAt !== null ? 'The controllers remember nothing yet.' : (error?.message ?? 'Reading ...'),
   } satisfies Table<HistoryRow>,
+  incidents: {
+    rows: (state: State) => knownIncidents(state),
+    id: (row: Incident) => row.id,
+    search: (row: Incident) => `${row.title} ${row.cause} ${row.endedAt === null ? 'ongoing' : 'ended'}`,
+    columns: incidentColumns,
+    follows: true,
+    empty: ({ history: { readAt, error } }: State) =>
+      readAt !== null ? 'The controllers remember no incident.' : (error?.message ?? 'Reading ...'),
+  } satisfies Table<Incident>,
   operations: {
     rows: (state: State) => operationsOf(state),
     id: (row: OperationView) => row.id,

@@ -93,8 +93,8 @@ export async function takePictures(): Promise<void> {
 /** On a machine that has much to do a check of times may fail, and passes a moment later. */
 async function passedChecks(terminal: Terminal): Promise<void> {
   for (;;) {
-    const screen = await terminal.waitForText(/Type n4|A check failed/u, patienceMs);
-    if (screen.includes('Type n4')) return;
+    const screen = await terminal.waitForText(/Type "join n4"|A check failed/u, patienceMs);
+    if (screen.includes('Type "join n4"')) return;
     await terminal.sendKeys('r');
     await sleep(2_000);
   }
@@ -103,8 +103,8 @@ async function passedChecks(terminal: Terminal): Promise<void> {
 async function startJoin(terminal: Terminal): Promise<void> {
   for (;;) {
     await passedChecks(terminal);
-    await terminal.type('n4');
-    await terminal.waitForText(/confirm in .*: n4/u, patienceMs);
+    await terminal.type('join n4');
+    await terminal.waitForText(/confirm in .*: join n4/u, patienceMs);
     await terminal.sendKeys('Enter');
     const screen = await terminal.waitForText(/was refused|Steps/u, patienceMs);
     if (screen.includes('Steps')) return;

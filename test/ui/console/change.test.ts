@@ -153,8 +153,8 @@ test('a new entity is created from what was written, and deleted only by its nam
     ...typing('delete service billing'),
     ...keys('enter'),
   );
-  t.deepEqual(confirmed(deleting, 'wiki')[1], []);
-  const [, [gone]] = confirmed(deleting);
+  t.deepEqual(confirmed(deleting, 'billing')[1], []);
+  const [, [gone]] = confirmed(deleting, 'delete billing');
   t.like(gone, { verb: 'model.delete', params: { kind: 'service', id: 'billing', version: 3 } });
 });
 

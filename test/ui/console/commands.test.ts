@@ -28,6 +28,7 @@ const sameOnCommandLine: Readonly<Record<string, string>> = {
   delete: 'model delete',
   changes: 'model history',
   undo: 'model undo',
+  incidents: 'incidents',
   export: 'export',
   import: 'import',
 };

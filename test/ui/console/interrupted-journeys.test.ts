@@ -21,8 +21,7 @@ if (findTool('tmux') === undefined) {
     const first = await consoleOn(cluster);
     await first.waitForText(/n1 .*alone/u, waitMs);
     await command(first, 'migrate n1');
-    const plan = await first.waitForText(/Type \S+ to confirm/u, waitMs);
-    await confirm(first, /Type (\S+) to confirm/u.exec(plan)?.[1] ?? '');
+    await confirm(first, 'migrate n1');
     await first.waitForText(verified, waitMs);
     t.is(await cluster.leader(), 'n1');
     await first.sendKeys('Escape');
@@ -33,7 +32,7 @@ if (findTool('tmux') === undefined) {
 
     await first.waitForText('Healthy: 3 of 3 voters', waitMs);
     await command(first, 'upgrade n3');
-    await confirm(first, 'n3');
+    await confirm(first, 'upgrade n3');
     const waiting = 'stop n3, install the new version';
     await first.waitForText(waiting, waitMs);
     await first.kill();

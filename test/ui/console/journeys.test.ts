@@ -35,7 +35,7 @@ async function restoreByKeys(terminal: Terminal, cluster: TestCluster): Promise<
   await terminal.sendKeys('a');
   await terminal.waitForText(/Restore \S+\.snapshot \.\.\./u, waitMs);
   await terminal.sendKeys('2');
-  await terminal.waitForText(`Type ${cluster.name} to confirm`, waitMs);
+  await terminal.waitForText(`Type "restore ${cluster.name}" to confirm`, waitMs);
   await cluster.transfer();
   await confirmRestore(terminal, cluster);
   await terminal.sendKeys('Escape');
@@ -44,7 +44,7 @@ async function restoreByKeys(terminal: Terminal, cluster: TestCluster): Promise<
 
 /** The file lies with the leader that ran the checks: where another leads since, it is refused, and `r` brings it there. */
 async function confirmRestore(terminal: Terminal, cluster: TestCluster): Promise<void> {
-  await confirm(terminal, cluster.name);
+  await confirm(terminal, `restore ${cluster.name}`);
   const ended = await terminal.waitForText(/Done in cluster|was refused/u, waitMs);
   if (!ended.includes('was refused')) return;
   await terminal.sendKeys('r');
@@ -70,14 +70,14 @@ if (findTool('tmux') === undefined) {
     await terminal.sendKeys('m');
     await terminal.waitForText('Join n4 to the cluster', waitMs);
     await terminal.sendKeys('1');
-    const plan = await terminal.waitForText('Type n4 to confirm', waitMs);
+    const plan = await terminal.waitForText('Type "join n4" to confirm', waitMs);
     t.regex(plan, /Voters +3 → 4/u);
     await terminal.type('n3');
     await terminal.sendKeys('Enter');
-    await terminal.waitForText('Type n4 to confirm.', waitMs);
+    await terminal.waitForText('Type "join n4" to confirm.', waitMs);
     t.is((await cluster.api.request('operation.list', {})).operations.length, 0, 'nothing ran yet');
     await terminal.sendKeys('C-u');
-    await confirm(terminal, 'n4');
+    await confirm(terminal, 'join n4');
     await terminal.waitForText(verified, waitMs);
     await terminal.waitForText('Healthy: 4 of 4 voters', waitMs);
     const joined = await cluster.api.request('members.list', {});
@@ -88,7 +88,7 @@ if (findTool('tmux') === undefined) {
 
     await terminal.sendKeys('Escape');
     await command(terminal, 'transfer n4');
-    await confirm(terminal, 'n4');
+    await confirm(terminal, 'transfer n4');
     await terminal.waitForText(verified, waitMs);
     await terminal.waitForText('Healthy: 4 of 4 voters, leader n4', waitMs);
     t.is(await cluster.leader(), 'n4');
@@ -98,7 +98,7 @@ if (findTool('tmux') === undefined) {
 
     await terminal.sendKeys('1');
     await command(terminal, 'remove n2');
-    await confirm(terminal, 'n2');
+    await confirm(terminal, 'remove n2');
     await terminal.waitForText(verified, waitMs);
     await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);
     t.deepEqual((await cluster.api.request('members.list', {})).removed, ['n2']);

@@ -26,7 +26,7 @@ function requests(state: State, ...messages: readonly Message[]): readonly Reque
 const verbs = (asked: readonly Request[]): readonly string[] => asked.map(({ verb }) => verb);
 
 function opened(operation: typeof runningJoin): State {
-  return stateAfter(healthyState(), { type: 'operation', operation }, ...keys('6', 'a', '1'));
+  return stateAfter(healthyState(), { type: 'operation', operation }, ...keys('6', 'a', 'enter'));
 }
 
 function planned(state: State, plan: typeof joinPlan, how: string): State {
@@ -71,19 +71,21 @@ test('a refusal stays with its remedy, and is not taken for an answer that may c
 test('a failed operation resumes after its checks and a typed name; where a check fails, not at all', (t) => {
   const asked = opened(failedJoin);
   t.deepEqual(
-    verbs(requests(stateAfter(healthyState(), { type: 'operation', operation: failedJoin }), ...keys('6', 'a', '1'))),
+    verbs(
+      requests(stateAfter(healthyState(), { type: 'operation', operation: failedJoin }), ...keys('6', 'a', 'enter')),
+    ),
     ['operation.plan-resume'],
   );
   const shown = planned(asked, joinPlan, 'anew');
   t.like(dialogOf(shown)?.phase, { step: 'planned', how: 'anew' });
-  t.deepEqual(verbs(requests(shown, ...typing('n4'), ...keys('enter'))), ['operation.resume']);
+  t.deepEqual(verbs(requests(shown, ...typing('join n4'), ...keys('enter'))), ['operation.resume']);
   t.deepEqual(verbs(requests(planned(asked, removePlanThatFails, 'anew'), ...typing('n2'), ...keys('enter'))), []);
   t.like(dialogOf(planned(asked, joinPlan, 'none'))?.phase, { step: 'watching' }, 'one that runs is watched');
 });
 
 test('a locked console neither cancels nor resumes, and what is over is not cancelled', (t) => {
   const locked = (operation: typeof runningJoin) =>
-    stateAfter({ ...healthyState(), locked: true }, { type: 'operation', operation }, ...keys('6', 'a', '1'));
+    stateAfter({ ...healthyState(), locked: true }, { type: 'operation', operation }, ...keys('6', 'a', 'enter'));
   t.is(dialogOf(locked(runningJoin)), null);
   t.is(dialogOf(locked(failedJoin)), null);
   const done = { ...runningJoin, state: 'done' as const, finishedAt: 5 };

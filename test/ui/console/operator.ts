@@ -25,9 +25,9 @@ export async function command(terminal: Terminal, words: string): Promise<void> 
   await terminal.sendKeys('Enter');
 }
 
-/** Types the name that the dialog asks for. */
-export async function confirm(terminal: Terminal, name: string): Promise<void> {
-  await terminal.waitForText(`Type ${name} to confirm`, waitMs);
-  await terminal.type(name);
+/** Types the words that the dialog asks for. */
+export async function confirm(terminal: Terminal, words: string): Promise<void> {
+  await terminal.waitForText(`Type "${words}" to confirm`, waitMs);
+  await terminal.type(words);
   await terminal.sendKeys('Enter');
 }

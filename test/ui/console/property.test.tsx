@@ -3,9 +3,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { bindings } from '../../../console/keys.js';
 import { confirmationOf } from '../../../console/state/actions/change.js';
-import { commandsOf } from '../../../console/state/commands/index.js';
 import { mayTypeUndo } from '../../../console/state/actions/undo.js';
-import { cancelWord } from '../../../console/state/actions/workflow.js';
+import { wordsToConfirm } from '../../../console/state/actions/workflow.js';
+import { commandsOf } from '../../../console/state/commands/index.js';
 import { screenTitles } from '../../../console/state/input/navigation.js';
 import type { Answer, Effect, Message, Request } from '../../../console/state/messages.js';
 import { reduceAll } from '../../../console/state/reduce.js';
@@ -194,6 +194,10 @@ function answersOf(random: Random): Record<Request['verb'], () => unknown> {
     }),
     'history.list': () => ({ events: [], more: random() < 0.5, keptSince: random() < 0.5 ? null : startAt }),
     'operation.list': () => ({ operations: [runningJoin, doneJoin, { ...failedJoin, id: 'op-other' }] }),
+    'metrics.recent': () => ({
+      agesMs: [3_000, 2_000, 900],
+      values: { commits: [1, whole(random, 1e9), null], x: [] },
+    }),
     'operation.get': operation,
     'operation.plan': () => pick(random, [joinPlan, removePlanThatFails]),
     'operation.start': operation,
@@ -282,12 +286,15 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
     // Few seeds come to an operation that failed: the one that begins there has its checks run again.
     if (phase.step === 'planned' && overlay.aim.type === 'resume' && !reached.has('answer operation.plan-resume'))
       return keys('ctrl-r');
-    if (phase.step === 'planned') return confirmed(phase.plan.confirmation);
-    return phase.step === 'asking' ? confirmed(cancelWord) : keys(pick(random, ['r', 'esc']));
+    if (phase.step === 'planned') return confirmed(wordsToConfirm(overlay));
+    return phase.step === 'asking' ? confirmed(wordsToConfirm(overlay)) : keys(pick(random, ['r', 'esc']));
   }
   // Few seeds stay on the screen of backups until its list is answered.
   if (state.view.places.at(-1)?.screen === 'backups' && !reached.has('answer snapshot.list'))
     return [randomAnswer(random, { verb: 'snapshot.list', params: {}, node: 'n1' })];
+  // The controllers of the scenes are too old to be asked.
+  if (!reached.has('answer metrics.recent'))
+    return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
   // Long names of files take long to be looked for among a hundred others of the kind.
   const ids = commandsOf(state)
     .filter(({ id, changes }) => id.length < 40 && (changes || random() < 0.2))

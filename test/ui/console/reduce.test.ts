@@ -370,10 +370,10 @@ test('no single key asks for a change: pressed anywhere, none begins one', (t) =
 
 test('a change is started only by its name, typed exactly', (t) => {
   const state = planned('join n4');
-  const [wrong, none] = press(state, ...typing('n3'), ...keys('enter'));
+  const [wrong, none] = press(state, ...typing('n4'), ...keys('enter'));
   t.deepEqual(startsIn(none), []);
-  t.is(wrong.view.flash?.sentence, 'Type n4 to confirm.');
-  const [, effects] = press(state, ...typing('n4'), ...keys('enter'));
+  t.is(wrong.view.flash?.sentence, 'Type "join n4" to confirm.');
+  const [, effects] = press(state, ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   t.deepEqual(start?.params, joinPlan.parameters);
   t.regex(start?.verb === 'operation.start' ? start.requestId : '', /^[A-Za-z0-9_-]{8,64}$/);
@@ -385,7 +385,7 @@ test('a pasted name confirms nothing', (t) => {
 });
 
 test('where a check failed no name is asked for and none is taken', (t) => {
-  const [state, effects] = press(planned('remove n2', removePlanThatFails), ...typing('n2'), ...keys('enter'));
+  const [state, effects] = press(planned('remove n2', removePlanThatFails), ...typing('remove n2'), ...keys('enter'));
   t.deepEqual(startsIn(effects), []);
   t.is(dialogOf(state)?.input.text ?? '', '');
 });
@@ -394,7 +394,7 @@ test('a plan that may not run is not started, whatever was typed', (t) => {
   const state = planned('remove n2', removePlanThatFails);
   const dialog = dialogOf(state);
   if (dialog === null) return t.fail();
-  const [, effects] = confirm(state, { ...dialog, input: inputOf('n2') });
+  const [, effects] = confirm(state, { ...dialog, input: inputOf('remove n2') });
   t.deepEqual(effects, []);
   return undefined;
 });
@@ -404,7 +404,7 @@ test('a locked console plans nothing and starts nothing, until it is unlocked', 
   const [refused, effects] = press(locked, ...keys(':'), ...typing('join n4'), ...keys('enter'));
   t.deepEqual(requestsOf(effects), []);
   t.regex(refused.view.flash?.sentence ?? '', /locked/);
-  const [, started] = press({ ...planned('join n4'), locked: true }, ...typing('n4'), ...keys('enter'));
+  const [, started] = press({ ...planned('join n4'), locked: true }, ...typing('join n4'), ...keys('enter'));
   t.deepEqual(startsIn(started), []);
   const [, unlocked] = press(
     locked,
@@ -418,7 +418,7 @@ test('a locked console plans nothing and starts nothing, until it is unlocked', 
 });
 
 function startedJoin(): State {
-  const asked = stateAfter(planned('join n4'), ...typing('n4'), ...keys('enter'));
+  const asked = stateAfter(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const number = dialogOf(asked)?.number ?? 0;
   return stateAfter(
     asked,
@@ -454,7 +454,7 @@ test('an older record of an operation does not turn it back', (t) => {
 });
 
 test('an unanswered start is asked again with the same request id', (t) => {
-  const [asked, effects] = press(planned('join n4'), ...typing('n4'), ...keys('enter'));
+  const [asked, effects] = press(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   const error = { code: 'timeout', message: 'no answer came in time', remedy: 'Retry.' };
   t.assert(start?.verb === 'operation.start');
@@ -469,7 +469,7 @@ test('an unanswered start is asked again with the same request id', (t) => {
 });
 
 test('a refused start starts again with the checks', (t) => {
-  const [asked, effects] = press(planned('join n4'), ...typing('n4'), ...keys('enter'));
+  const [asked, effects] = press(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   if (start?.verb !== 'operation.start') return t.fail();
   const error = { code: 'check-failed', message: 'a check failed', remedy: 'Mend it.' };

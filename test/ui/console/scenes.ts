@@ -76,7 +76,7 @@ function planned(state: State, command: string, plan: OperationPlan): State {
 }
 
 function started(state: State, operation: Operation): State {
-  const asked = stateAfter(planned(state, 'join n4', joinPlan), ...typing('n4'), ...keys('enter'));
+  const asked = stateAfter(planned(state, 'join n4', joinPlan), ...typing('join n4'), ...keys('enter'));
   const number = dialogOf(asked)?.number ?? 0;
   return stateAfter(
     asked,
@@ -101,7 +101,7 @@ function cancelling(size: Size): State {
   return stateAfter(
     healthyState(size),
     { type: 'operation', operation: runningJoin },
-    ...keys('6', 'a', '1'),
+    ...keys('6', 'a', 'enter'),
     ...typing('can'),
   );
 }
@@ -122,7 +122,11 @@ const resumed: Operation = {
 
 /** A failed operation is about to be resumed. */
 function resuming(size: Size): State {
-  const asked = stateAfter(healthyState(size), { type: 'operation', operation: failedJoin }, ...keys('6', 'a', '1'));
+  const asked = stateAfter(
+    healthyState(size),
+    { type: 'operation', operation: failedJoin },
+    ...keys('6', 'a', 'enter'),
+  );
   const number = dialogOf(asked)?.number ?? 0;
   return stateAfter(
     asked,
@@ -325,6 +329,13 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'event-detail': (size) => stateAfter(healthyState(size), ...keys('5', 'j', 'enter')),
   'history-incident': (size) =>
     stateAfter(withHistory(healthyState(size)), ...keys('/'), ...typing('incident:'), ...keys('enter', 'enter')),
+  incidents: (size) =>
+    stateAfter(withHistory(healthyState(size)), ...keys(':'), ...typing('incidents'), ...keys('enter')),
+  'member-menu-silent': (size) => stateAfter(degradedState(size), ...keys('2', 'j', 'j', 'a')),
+  'new-controller': (size) =>
+    stateAfter(degradedState(size), ...keys(':'), ...typing('add controller'), ...keys('enter')),
+  'read-only': (size) =>
+    stateAfter(degradedState(size), { type: 'access', readOnly: true }, ...keys('2', 'j', 'j', 'a')),
   operations: (size) =>
     stateAfter(
       healthyState(size),
@@ -365,7 +376,7 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
     stateAfter(withModel(healthyState(size)), ...keys(':'), ...typing('delete service billing'), ...keys('enter')),
   help: (size) => stateAfter(healthyState(size), ...keys('?')),
   palette: (size) => stateAfter(degradedState(size), ...keys(':'), ...typing('tra')),
-  'join-plan': (size) => stateAfter(planned(degradedState(size), 'join n4', joinPlan), ...typing('n')),
+  'join-plan': (size) => stateAfter(planned(degradedState(size), 'join n4', joinPlan), ...typing('join')),
   'remove-refused': (size) => planned(degradedState(size), 'remove n2', removePlanThatFails),
   'join-running': (size) => started(degradedState(size), runningJoin),
   'join-done': (size) => started(degradedState(size), doneJoin),

@@ -135,7 +135,7 @@ test('the request id of a start is the one that the reducer made', async (t) => 
     },
     { what: 'the dialog' },
   );
-  press('n', '2', 'enter');
+  press(...'transfer', 'space', 'n', '2', 'enter');
   await eventually(() => ids.length === 1, { what: 'the start' });
   t.regex(ids[0] ?? '', /^test-console-\d+$/);
 });

@@ -104,7 +104,7 @@ test('the backups of a controller that is silent are what it said last, and noth
   const backups = scenes['backups']?.(size) ?? healthyState(size);
   t.regex(rowOf(frameOf(backups), 'n1 '), /● verified .* 31 min /);
   const silent = stateAfter(backups, tick(backups.now + 20_000));
-  t.regex(rowOf(frameOf(silent), 'n1 '), /● was verified .* - +60 min /);
+  t.regex(rowOf(frameOf(silent), 'n1 '), /○ was verified .* - +60 min /);
 });
 
 test('a router that holds other contents has no distance to the newest change', (t) => {

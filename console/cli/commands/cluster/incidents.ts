@@ -1,6 +1,7 @@
 /** `quorate incidents`: what went wrong, when it ended, and why, from the events that the controllers keep. */
-import { incidentColumns } from '../../../presentation/columns/incidents.js';
+
 import { readIncidents } from '../../../../messaging/history/read.js';
+import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { pastTime } from '../../config/setting.js';
@@ -61,4 +62,3 @@ export const incidentsCommand = defineCommand({
     });
   },
 });
-

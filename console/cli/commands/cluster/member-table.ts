@@ -7,7 +7,19 @@ import { printedColumns } from '../../output/shared-columns.js';
 import { tableLines } from '../../output/table.js';
 import type { ClusterView } from './cluster-view.js';
 
-const columns = pickColumns(memberColumns, ['id', 'name', 'standing', 'term', 'commit', 'applied', 'lag', 'contact', 'routers', 'up', 'version']);
+const columns = pickColumns(memberColumns, [
+  'id',
+  'name',
+  'standing',
+  'term',
+  'commit',
+  'applied',
+  'lag',
+  'contact',
+  'routers',
+  'up',
+  'version',
+]);
 
 export function memberLines(out: Output, view: ClusterView, rows: readonly MemberRow[] = view.rows): readonly string[] {
   return tableLines(out, rows, printedColumns(out, columns, view.facts));

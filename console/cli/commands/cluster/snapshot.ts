@@ -4,9 +4,9 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
-import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
+import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { clientSettings, requestIdSetting, setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, text } from '../../config/setting.js';
 import { printedColumns } from '../../output/shared-columns.js';
@@ -18,12 +18,15 @@ import { readCluster } from './cluster-view.js';
 import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
 /** A million entities take half a minute to write, and as long to read. */
-const wholeFileMaxMs = 300_000;
+export const wholeFileMaxMs = 300_000;
 
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
   summary: 'Write the model to one file, and examine such files',
-  examples: [{ comment: 'A snapshot, on the leader', line: 'quorate snapshot create' }],
+  examples: [
+    { comment: 'A snapshot, on this machine', line: 'quorate snapshot save backup.snapshot' },
+    { comment: 'A snapshot, on the leader', line: 'quorate snapshot create' },
+  ],
 });
 
 export const snapshotCreateCommand = defineCommand({
@@ -121,7 +124,8 @@ export const snapshotListCommand = defineCommand({
         if (asked.length === 0) throw new QuorateError('no-responders');
         const json = await listSnapshots(client, asked);
         problems = problemsOf(json);
-        const lines = json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
+        const lines =
+          json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
         return {
           json,
           lines,

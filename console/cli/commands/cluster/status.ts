@@ -11,6 +11,7 @@ import { clientSettings, watchSetting } from '../../config/common.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
+import { verboseSetting } from '../operations/verbose.js';
 import { withSession } from '../session.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from './cluster-view.js';
 import { memberLines } from './member-table.js';
@@ -19,7 +20,11 @@ export const statusCommand = defineCommand({
   path: ['status'],
   summary: 'Show whether the cluster is healthy, why, and its members',
   description: 'Exit code 0: healthy, possibly with warnings. 1: something needs attention now, such as a lost quorum.',
-  settings: { ...clientSettings, watch: watchSetting },
+  settings: {
+    ...clientSettings,
+    watch: watchSetting,
+    verbose: verboseSetting('Also list the feature gates that are enabled'),
+  },
   examples: [
     {
       comment: 'A look at the cluster "demo"',
@@ -35,14 +40,14 @@ export const statusCommand = defineCommand({
         const follower = await followCluster(client, connection, given.cluster);
         const show = async () => {
           const view = follower.view();
-          return shown(out, view, await newestOperations(client, view));
+          return shown(out, view, await newestOperations(client, view), given.verbose);
         };
         await watch(out, { signal, show });
         follower.stop();
         return 0;
       }
       const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-      const { json, lines } = shown(out, view, await newestOperations(client, view));
+      const { json, lines } = shown(out, view, await newestOperations(client, view), given.verbose);
       if (out.json) out.printJson(json);
       else out.print(lines.join('\n'));
       return view.health.level === 'bad' ? 1 : 0;
@@ -54,13 +59,14 @@ function shown(
   out: Output,
   { facts, health: judged, rows }: ClusterView,
   operations: readonly OperationView[],
+  verbose: boolean,
 ): { json: unknown; lines: readonly string[] } {
   const controllers = [...facts.nodes.values()].map((record) => record.status);
   const reasons = withOperation(judged.reasons, operations[0], facts.now).map((reason) => ({
     ...reason,
     remedy: remedyOf(reason),
   }));
-  const health = { ...judged, reasons };
+  const health = { ...judged, brief: undefined, reasons };
   const view = { facts, health, rows };
   const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
   const json = { at: facts.now, cluster: facts.cluster, health, operations: told, controllers };
@@ -69,7 +75,7 @@ function shown(
     lines: [
       ...healthLines(out, view),
       ...(view.rows.length === 0 ? [] : ['', ...memberLines(out, view)]),
-      ...gateLines(out, view),
+      ...(verbose ? gateLines(out, view) : []),
     ],
   };
 }
@@ -84,17 +90,9 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
 
 /** The command that matches the key which the console offers for this reason. */
 function remedyOf({ code, remedy, operation }: Reason): string {
-  if (code === 'operation-running') return `${asCommands(remedy)}  quorate operations watch ${operation}`;
-  if (code === 'operation-failed') return `${asCommands(remedy)}  quorate operations resume ${operation}`;
-  return asCommands(remedy);
-}
-
-/** Replaces the keys of the console in a remedy by commands. */
-function asCommands(remedy: string): string {
-  return remedy
-    .replaceAll(/:(join|remove) ([A-Za-z0-9_-]+)(?:, or enter on it among the controllers)?/g, 'quorate members $1 $2')
-    .replaceAll(/:migrate [A-Za-z0-9_-]+/g, 'quorate migrate')
-    .replace(':routers offline', 'quorate routers --offline');
+  if (code === 'operation-running') return `${remedy}  quorate operations watch ${operation}`;
+  if (code === 'operation-failed') return `${remedy}  quorate operations resume ${operation}`;
+  return remedy;
 }
 
 /** The health sentence, followed by the reasons with their remedies. */
@@ -112,9 +110,7 @@ export function healthLines(out: Output, { health, facts }: ClusterView): readon
     return [
       `  ${out.style(styleOf(reason.level), glyphs[reason.level])} ${first}`,
       ...rest.map((line) => `    ${line}`),
-      ...(reason.remedy === ''
-        ? []
-        : wrap(asCommands(reason.remedy), width).map((line) => `    ${out.style('dim', line)}`)),
+      ...(reason.remedy === '' ? [] : wrap(reason.remedy, width).map((line) => `    ${out.style('dim', line)}`)),
     ];
   });
   const insecurity = insecurityOf(facts);

@@ -6,8 +6,8 @@ import { resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
+import { type FlagValue, startCommand } from '../../../presentation/start-command.js';
 import {
   connectionSettings,
   controllerIdFlag,
@@ -107,7 +107,7 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   const by = { requestedBy: given.as, origin: originOf() };
   const request = { directory: resolve(dataDirectory), cluster, nodeId, file: found, by };
   await withSession(context, { ...given, cluster }, ({ client }) => offline.checkOfflineRestore(request, client));
-  const start = startCommand(given, request);
+  const start = startCommandOf(given, request);
   const about = { directory: request.directory, node: nodeId, cluster, start, found };
   if (given.dryRun) {
     tell(context, { ...about, restored: null });
@@ -190,28 +190,16 @@ function tell({ out }: CommandContext, { found, restored, ...about }: Told): voi
   );
 }
 
-/** The command that starts the controller, ready to be pasted. None of these settings is a secret. */
-function startCommand(
+/** Repeats every option of the connection that has just worked. Secrets have no flags, so none is printed. */
+function startCommandOf(
   given: RestoreFromSettings,
   { directory, cluster, nodeId }: { readonly directory: string; readonly cluster: string; readonly nodeId: string },
 ): string {
-  const servers = given.nats.join(',');
-  const options: readonly (readonly [string, string | undefined])[] = [
-    ['cluster', cluster],
-    ['id', nodeId],
-    ['data-dir', directory],
-    ['nats', servers === defaultServer ? undefined : servers],
-    ['user', given.user],
-    ['password-file', given.passwordFile],
-    ['token-file', given.tokenFile],
-    ['nkey-seed-file', given.nkeySeedFile],
-    ['creds-file', given.credsFile],
-    ['tls-ca', given.tlsCa],
-    ['tls-cert', given.tlsCert],
-    ['tls-key', given.tlsKey],
-  ];
-  return [
-    'quorate node',
-    ...options.flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag} ${shellWord(value)}`])),
-  ].join(' ');
+  const flags: Record<string, FlagValue> = { cluster, id: nodeId, 'data-dir': directory };
+  for (const name of Object.keys(connectionSettings) as (keyof typeof connectionSettings)[]) {
+    const { flag } = connectionSettings[name];
+    if (flag !== undefined) flags[flag] ??= given[name];
+  }
+  if (given.nats.join(',') === defaultServer) flags['nats'] = undefined;
+  return startCommand(flags);
 }

@@ -2,13 +2,13 @@
 
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
+import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { type ClusterView, followCluster, readCluster } from '../cluster/cluster-view.js';
-import { memberStanding } from '../../../presentation/columns/members.js';
 import { memberLines } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
 import { type Session, withSession } from '../session.js';
@@ -90,7 +90,8 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
   if (blank.length > 0)
     lines.push('', `Blank, may join: ${listed(blank)}  ${out.style('dim', `quorate members join ${blank[0]}`)}`);
   const others = outside.filter((row) => !blank.includes(row.id));
-  if (others.length > 0) lines.push('', `Not members: ${others.map((row) => `${row.id} (${memberStanding(row).text})`).join(', ')}`);
+  if (others.length > 0)
+    lines.push('', `Not members: ${others.map((row) => `${row.id} (${memberStanding(row).text})`).join(', ')}`);
   if (known instanceof Error)
     lines.push(
       '',

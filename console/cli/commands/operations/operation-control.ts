@@ -2,6 +2,7 @@
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
@@ -43,6 +44,7 @@ export const operationCancelCommand = defineCommand({
         else out.print([...cancelLines(context, wanted), 'Nothing was changed (--dry-run).'].join('\n'));
         return 0;
       }
+      await refuseReadOnly(session.connection, given);
       // Scripts never had to confirm this: only an operator at a terminal is asked.
       if (!given.yes && out.canAsk && !isFinished(wanted)) {
         out.note(cancelLines(context, wanted).join('\n'));
@@ -87,11 +89,12 @@ export const operationResumeCommand = defineCommand({
       const mayRun = plan.mayRun ? howInWords[plan.how] : 'It cannot continue; nothing was changed.';
       if (given.dryRun) {
         if (out.json) out.printJson(plan);
-        else out.print([...planLines(context.out, plan, inTarget(context)), mayRun].join('\n'));
+        else out.print([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
         return plan.mayRun ? 0 : 1;
       }
+      await refuseReadOnly(session.connection, given);
       if (plan.how !== 'none') {
-        out.note([...planLines(context.out, plan, inTarget(context)), mayRun].join('\n'));
+        out.note([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
         if (!plan.mayRun) throw refusal(plan);
         refuseUnconfirmed(given, plan.parameters, plan.confirmation);
         const word = plan.confirmation;

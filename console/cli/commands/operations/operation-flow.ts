@@ -11,6 +11,7 @@ import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { plural } from '../../../presentation/format.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
@@ -21,6 +22,7 @@ import { listSnapshots } from '../cluster/list-snapshots.js';
 import { argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
 import { inScriptOf, refuseUnconfirmed } from './confirm-flags.js';
+import { verboseSetting } from './verbose.js';
 
 export const operationSettings = {
   dryRun: dryRunSetting('Run the checks, show what would change, and change nothing'),
@@ -32,6 +34,7 @@ export const operationSettings = {
     schema: onOff,
   }),
   requestId: requestIdSetting,
+  verbose: verboseSetting(),
 } as const satisfies SettingTable;
 
 type OperationSettings = ClientSettings &
@@ -65,6 +68,7 @@ export async function runOperation(
 ): Promise<ExitCode> {
   const { out, signal } = context;
   return withSession(context, given, async (session) => {
+    if (!given.dryRun) await refuseReadOnly(session.connection, given);
     const parameters = typeof wanted === 'function' ? await wanted(session.client) : wanted;
     if (given.requestId !== undefined && (await isBegun(session.client, given.requestId))) {
       // Asked again: the checks would judge what the operation itself has changed since.
@@ -80,7 +84,7 @@ export async function runOperation(
       else
         out.print(
           [
-            ...planLines(out, plan, inTarget(context), given.list),
+            ...planLines(out, plan, inTarget(context), given),
             plan.mayRun
               ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
               : 'It cannot start; nothing was changed.',
@@ -88,7 +92,7 @@ export async function runOperation(
         );
       return plan.mayRun ? 0 : 1;
     }
-    out.note(planLines(out, plan, inTarget(context), given.list).join('\n'));
+    out.note(planLines(out, plan, inTarget(context), given).join('\n'));
     if (!plan.mayRun) throw refusal(plan);
     refuseUnconfirmed(given, parameters, plan.confirmation);
     const word = plan.confirmation;

@@ -16,6 +16,7 @@ import { printList } from '../../output/watch.js';
 import { type Command, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { followOperation, operationArgument } from './operation-flow.js';
+import { verboseSetting } from './verbose.js';
 
 export const operationsCommand = defineCommand({
   path: ['operations'],
@@ -64,14 +65,14 @@ export const operationShowCommand = defineCommand({
   path: ['operations', 'show'],
   summary: 'Show one operation: its checks, steps and outcome',
   args: { id: operationArgument('operation') },
-  settings: clientSettings,
+  settings: { verbose: verboseSetting(), ...clientSettings },
   examples: [{ comment: 'Why did it fail?', line: 'quorate operations show op-1f3a' }],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const operation = await out.during('Asking the leader', getOperation(client, given.id));
       if (out.json) out.printJson(operation);
-      else out.print(operationLines(out, operation).join('\n'));
+      else out.print(operationLines(out, operation, given.verbose).join('\n'));
     });
   },
 });

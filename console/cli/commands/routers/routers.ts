@@ -1,14 +1,14 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { routerColumns } from '../../../presentation/columns/routers.js';
-import { printedColumns } from '../../output/shared-columns.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { byText, plural } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
+import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
@@ -88,6 +88,16 @@ function shown(
 
 function columns(out: Output): readonly Column<RouterView>[] {
   const now = Date.now();
-  const shared = pickColumns(routerColumns, ['id', 'state', 'sync', 'position', 'contact', 'controller', 'protocol', 'version', 'refused']);
+  const shared = pickColumns(routerColumns, [
+    'id',
+    'state',
+    'sync',
+    'position',
+    'contact',
+    'controller',
+    'protocol',
+    'version',
+    'refused',
+  ]);
   return printedColumns(out, shared, { now, routers: { readAt: now } });
 }

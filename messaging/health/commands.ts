@@ -1,0 +1,17 @@
+/** The commands that remedies name. The command line and the console spell them differently, so the reader supplies them. */
+export interface RemedyCommands {
+  readonly join: (id: string) => string;
+  readonly remove: (id: string) => string;
+  readonly replace: (id: string, blank: string) => string;
+  readonly migrate: (id: string) => string;
+  readonly offlineRouters: string;
+}
+
+/** Ids of controllers need no quotes in a shell. */
+export const shellCommands: RemedyCommands = {
+  join: (id) => `quorate members join ${id}`,
+  remove: (id) => `quorate members remove ${id}`,
+  replace: (id, blank) => `quorate members replace ${id} ${blank}`,
+  migrate: () => 'quorate migrate',
+  offlineRouters: 'quorate routers --offline',
+};

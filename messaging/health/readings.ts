@@ -1,0 +1,46 @@
+/** The figures of a status that the console draws as charts. Each controller keeps its own for some minutes. */
+import type { NodeStatus } from '../schemas/status.js';
+import { lagOf } from './members.js';
+
+/** Seconds for which readings are kept and drawn: a quarter of an hour. */
+export const readingSecondsMax = 900;
+
+export const readingNames = [
+  'commits',
+  'proposals',
+  'commitP50',
+  'commitP99',
+  'syncP99',
+  'applyLag',
+  'replicationLag',
+  'reads',
+  'requests',
+  'routers',
+] as const;
+export type ReadingName = (typeof readingNames)[number];
+
+/** Null where the status does not report the value. Counters are given as they are; the reader calculates rates. */
+export type Readings = Readonly<Record<ReadingName, number | null>>;
+
+export function readingsOf(status: NodeStatus): Readings {
+  const { raft, counters, latency, state } = status;
+  return {
+    commits: raft?.commit ?? null,
+    proposals: counters['proposals'] ?? null,
+    commitP50: latency.commitP50Ms,
+    commitP99: latency.commitP99Ms,
+    syncP99: latency.syncP99Ms,
+    applyLag: raft === null ? null : Math.max(0, raft.commit - raft.applied),
+    replicationLag: replicationLag(status),
+    reads: counters['reads'] ?? null,
+    requests: counters['requests'] ?? null,
+    routers: state === 'member' || state === 'standalone' ? status.routers.online : null,
+  };
+}
+
+/** Only a leader knows the lag of the others. */
+function replicationLag({ raft, node }: NodeStatus): number | null {
+  if (raft === null || raft.role !== 'leader') return null;
+  const lags = raft.progress.filter((each) => each.id !== node).flatMap((each) => lagOf(each) ?? []);
+  return lags.length === 0 ? null : Math.max(...lags);
+}
