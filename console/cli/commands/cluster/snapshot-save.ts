@@ -1,0 +1,198 @@
+/** `quorate snapshot save`: brings a new snapshot from a controller to this machine, and verifies it here. */
+import { createHash } from 'node:crypto';
+import { lstatSync, statSync } from 'node:fs';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { newRequestId, nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { formatPosition } from '../../../../messaging/position.js';
+import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { formatBytes } from '../../../presentation/format.js';
+import { isReadOnly } from '../../../read-only.js';
+import { clientSettings, setting } from '../../config/common.js';
+import { anyText, onOff, text } from '../../config/setting.js';
+import { ProgressLine } from '../../output/progress.js';
+import { argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { type ClientSettings, withSession } from '../session.js';
+import { readCluster } from './cluster-view.js';
+import { wholeFileMaxMs } from './snapshot.js';
+
+export const snapshotSaveCommand = defineCommand({
+  path: ['snapshot', 'save'],
+  summary: 'Save a snapshot of the model to a file on this machine',
+  description:
+    'A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Needs the credentials of an administrator.',
+  args: {
+    file: argument({
+      placeholder: 'FILE',
+      required: true,
+      completes: 'file',
+      describe: 'The file to write',
+      schema: anyText,
+    }),
+  },
+  settings: {
+    node: setting({
+      flag: 'node',
+      placeholder: 'ID',
+      group: 'Options',
+      completes: 'controller',
+      describe: 'The controller that writes it',
+      defaultText: 'the leader',
+      schema: text(nodeIdSchema).optional(),
+    }),
+    force: setting({ flag: 'force', group: 'Options', describe: 'Replace FILE if it exists', schema: onOff }),
+    ...clientSettings,
+  },
+  examples: [
+    { comment: 'A backup on this machine', line: 'quorate snapshot save backup.snapshot' },
+    { comment: 'From a survivor, when the quorum is lost', line: 'quorate snapshot save rescue.snapshot --node ctrl2' },
+  ],
+  async run(context, given) {
+    const { out } = context;
+    const path = resolve(given.file);
+    refuseTarget(given.file, path, given.force);
+    const unfinished = `${path}.${process.pid}.unfinished`;
+    // The file is created first, so that a path that cannot be written costs the controller nothing.
+    const file = await open(unfinished, 'wx', 0o600).catch((error: unknown) => {
+      throw toQuorateError(Object.assign(error as Error, { path }));
+    });
+    try {
+      const { node, sizeBytes, sha256, position } = await fetchInto(file, context, given);
+      await file.sync();
+      await verify(context, unfinished);
+      await rename(unfinished, path);
+      await syncFolder(dirname(path));
+      if (out.json) return out.printJson({ node, path, sizeBytes, sha256, position });
+      const about = `from ${node}${inTarget(context)}, ${formatBytes(sizeBytes)}, position ${formatPosition(position)}`;
+      out.print(`${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`);
+      out.print(`  ${out.style('dim', `sha256 ${sha256}`)}`);
+    } finally {
+      await file.close();
+      await rm(unfinished, { force: true });
+    }
+  },
+});
+
+function refuseTarget(given: string, path: string, force: boolean): void {
+  if (given === '-') throw usageError('a snapshot cannot be written to stdout', 'It is verified on disk: give a file.');
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === false || given.endsWith('/'))
+    throw new QuorateError('invalid-path', `${path} is not a file`, {
+      remedy: 'Give the name of a file, such as backup.snapshot.',
+    });
+  if (!force && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+    throw new QuorateError('already-exists', `${path} exists already`, {
+      remedy: 'Choose another name, or replace the file with --force.',
+    });
+}
+
+type Download = ApiResult<'snapshot.open'> & { readonly node: string };
+
+function fetchInto(
+  file: FileHandle,
+  context: CommandContext,
+  given: ClientSettings & { readonly node: string | undefined },
+): Promise<Download> {
+  return withSession(context, given, async ({ client, connection }) => {
+    if (await isReadOnly(connection, given))
+      throw new QuorateError('nats-refused', `${given.as} has read-only access, and may not save snapshots`, {
+        remedy: 'Use the credentials of an administrator. With read-only access, `quorate export` saves the entities.',
+      });
+    const node = await chooseController(client, given.cluster, given.node);
+    const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
+    const opening = client.request('snapshot.open', { stale: given.node !== undefined }, options);
+    const download = { ...(await context.out.during(`${node} writes a snapshot`, opening).catch(notSaved)), node };
+    try {
+      await receive(file, context, client, download);
+      return download;
+    } finally {
+      // Lets the controller delete its copy now. If this request is lost, it does so after a minute.
+      const end = { id: download.id, offset: download.sizeBytes };
+      await client.request('snapshot.read', end, { node, retry: false, timeoutMs: 1_000 }).catch(() => undefined);
+    }
+  });
+}
+
+async function chooseController(client: ApiClient, cluster: string, wanted: string | undefined): Promise<string> {
+  const heard = (await readCluster(client, cluster)).rows.filter(({ record }) => record !== null);
+  if (heard.length === 0) throw new QuorateError('no-responders');
+  const row = heard.find(({ id, leads, record }) =>
+    wanted === undefined ? leads || record?.status.state === 'standalone' : id === wanted,
+  );
+  const remedy = `Name a controller that answers with --node: ${heard.map(({ id }) => id).join(', ')}.`;
+  if (row === undefined)
+    throw wanted === undefined
+      ? new QuorateError('no-leader', 'no controller leads now', { remedy })
+      : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
+  if ((row.record?.status.protocol.max ?? 0) < sinceOf('snapshot.open'))
+    throw new QuorateError('unsupported-version', `${row.id} runs an older version, which cannot send snapshots`, {
+      remedy: `Upgrade it, or run \`quorate snapshot create --node ${shellWord(row.id)}\` and copy the file from its host.`,
+    });
+  return row.id;
+}
+
+async function receive(
+  file: FileHandle,
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  { id, node, sizeBytes, sha256 }: Download,
+): Promise<void> {
+  const progress = new ProgressLine(out, `Receiving from ${node}`, formatBytes);
+  const hash = createHash('sha256');
+  try {
+    for (let offset = 0; offset < sizeBytes; ) {
+      signal.throwIfAborted();
+      const options = { node, signal, requestId: newRequestId(), attemptMs: pieceAttemptMs };
+      const { data } = await client.request('snapshot.read', { id, offset }, options).catch(notSaved);
+      const bytes = Buffer.from(data, 'base64');
+      if (bytes.length === 0) break;
+      await file.writeFile(bytes);
+      hash.update(bytes);
+      offset += bytes.length;
+      progress.show(offset, sizeBytes);
+    }
+  } finally {
+    progress.end();
+  }
+  if (hash.digest('hex') !== sha256)
+    throw new QuorateError(
+      'snapshot-invalid',
+      `the snapshot from ${node} does not match its checksum; nothing was saved`,
+      {
+        remedy: `Try again. If this happens again, check the disk of ${node}, and ask another controller with --node ID.`,
+      },
+    );
+}
+
+/** A piece whose answer is lost is requested again after this time. */
+const pieceAttemptMs = 3_000;
+
+/** These requests leave nothing behind, so an unanswered one needs no advice on how to check its outcome. */
+function notSaved(error: unknown): never {
+  const { details, message } = toQuorateError(error);
+  if (details?.['mayBeDone'] !== true) throw error;
+  throw new QuorateError('timeout', 'the controller stopped answering; nothing was saved', {
+    remedy: 'Check the cluster with `quorate status`, and save the snapshot again.',
+    details: { cause: message },
+  });
+}
+
+/** The checksum of the transfer does not show whether the controller wrote a sound file, so this reads all of it. */
+async function verify({ out }: CommandContext, path: string): Promise<void> {
+  const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
+  try {
+    inspectSnapshot(path);
+  } catch (error) {
+    if (toQuorateError(error).code !== 'newer-schema') throw error;
+    out.warn('the controller is newer than this program, so only the checksum of the file was verified');
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r');
+  // Some file systems cannot sync a directory.
+  await folder.sync().catch(() => undefined);
+  await folder.close();
+}

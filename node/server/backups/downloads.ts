@@ -1,0 +1,94 @@
+/**
+ * Snapshots that operators fetch with `quorate snapshot save`. Each is written to the folder for transfers, which is emptied at
+ * every start, and is deleted when its reader has finished or is gone.
+ */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import type { Clock } from '../../member/clock.js';
+import { type SnapshotFile, type Storage, transferFolderName } from '../../storage/index.js';
+
+export interface DownloadOptions {
+  readonly storage: Pick<Storage, 'createSnapshot' | 'readSnapshotChunk'>;
+  readonly clock: Pick<Clock, 'after'>;
+  readonly dataDirectory: string;
+}
+
+/** Each download takes as much disk space as the model. */
+export const downloadsMax = 2;
+/** A download that is not read for this long is deleted. */
+export const downloadIdleMsMax = 60_000;
+/** As base64, a piece stays well below the `max_payload` that controllers need anyway. */
+const pieceBytes = 192 * 1024;
+
+export class SnapshotDownloads {
+  readonly #options: DownloadOptions;
+  readonly #open = new Map<string, { readonly file: SnapshotFile; cancelExpiry: () => void }>();
+  #writing = 0;
+  #made = 0;
+  #stopped = false;
+
+  constructor(options: DownloadOptions) {
+    this.#options = options;
+  }
+
+  /** Writes a snapshot for the request with this id. @throws QuorateError `overloaded` */
+  async open(id: string): Promise<ApiResult<'snapshot.open'>> {
+    if (this.#open.size + this.#writing >= downloadsMax)
+      throw new QuorateError('overloaded', `this controller is already sending ${downloadsMax} snapshots`, {
+        remedy: 'Try again in a minute, or ask another controller with --node ID.',
+        details: { retryAfterMs: 1_000 },
+      });
+    const { storage, dataDirectory } = this.#options;
+    this.#made += 1;
+    this.#writing += 1;
+    const path = join(dataDirectory, transferFolderName, `download-${this.#made}.snapshot`);
+    const file = await storage.createSnapshot(path).finally(() => {
+      this.#writing -= 1;
+    });
+    if (this.#stopped) throw new QuorateError('stopping');
+    this.#open.set(id, { file, cancelExpiry: this.#expire(id) });
+    return { id, sizeBytes: file.sizeBytes, sha256: file.sha256, position: file.manifest.meta.position };
+  }
+
+  /** Reading at the end of the file deletes it. @throws QuorateError `not-found` */
+  read({ id, offset }: ApiParsedParams<'snapshot.read'>): ApiResult<'snapshot.read'> {
+    const download = this.#open.get(id);
+    if (download === undefined)
+      throw new QuorateError('not-found', 'the controller no longer has this snapshot', {
+        remedy: 'The controller has restarted, or the transfer paused for a minute. Save the snapshot again.',
+      });
+    download.cancelExpiry();
+    if (offset >= download.file.sizeBytes) {
+      this.#delete(id);
+      return { data: '' };
+    }
+    download.cancelExpiry = this.#expire(id);
+    return {
+      data: Buffer.from(this.#options.storage.readSnapshotChunk(download.file, offset, pieceBytes)).toString('base64'),
+    };
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    for (const [id, { cancelExpiry }] of this.#open) {
+      cancelExpiry();
+      this.#delete(id);
+    }
+  }
+
+  #expire(id: string): () => void {
+    return this.#options.clock.after(downloadIdleMsMax, () => this.#delete(id));
+  }
+
+  #delete(id: string): void {
+    const path = this.#open.get(id)?.file.path;
+    this.#open.delete(id);
+    try {
+      if (path !== undefined) rmSync(path, { force: true });
+    } catch {
+      // A failing disk raises an alarm of its own, and the next start empties the folder.
+    }
+  }
+}
