@@ -56,7 +56,9 @@ test.serial('a controller sends a bounded number of snapshots, and deletes them 
   const once = { node: 'n1', retry: false };
   for (let count = 0; count < downloadsMax; count += 1) await cluster.api.request('snapshot.open', {}, once);
   await t.throwsAsync(cluster.api.request('snapshot.open', {}, once), { code: 'overloaded' });
-  await t.throwsAsync(cluster.api.request('snapshot.read', { id: 'of-another', offset: 0 }, once), { code: 'not-found' });
+  await t.throwsAsync(cluster.api.request('snapshot.read', { id: 'of-another', offset: 0 }, once), {
+    code: 'not-found',
+  });
   const { agesMs, values } = await cluster.api.request('metrics.recent', {}, once);
   t.true(agesMs.length > 0 && values['commits']?.length === agesMs.length);
   await cluster.stop('n1');
