@@ -343,6 +343,42 @@ export const apiVerbs = {
     }),
     result: snapshotViewSchema.extend({ sha256: z.string() }),
   },
+  'snapshot.open': {
+    summary:
+      'Writes a snapshot that the client then fetches with `snapshot.read`. The controller deletes it after a minute without a read.',
+    to: 'node',
+    changes: true,
+    since: 6,
+    params: z.object({
+      /** Takes the model as the controller has it, without a quorum. Otherwise it holds every acknowledged write. */
+      stale: z.boolean().default(false),
+    }),
+    result: z.object({ id: z.string(), sizeBytes: z.int(), sha256: sha256Schema, position: positionSchema }),
+  },
+  'snapshot.read': {
+    summary: 'Returns the next piece of a snapshot from `snapshot.open`. Reading at its end deletes it.',
+    to: 'node',
+    changes: true,
+    since: 6,
+    params: z.object({ id: requestIdSchema, offset: z.int().min(0) }),
+    result: z.object({
+      /** Base64; empty at the end. */
+      data: z.string(),
+    }),
+  },
+  'metrics.recent': {
+    summary: 'Returns the figures that the console draws, about one sample a second, for the last 15 minutes.',
+    to: 'node',
+    changes: false,
+    since: 6,
+    params: none,
+    result: z.object({
+      /** Age of each sample in milliseconds, oldest first. */
+      agesMs: z.array(z.number()),
+      /** For each figure, its value in each sample. */
+      values: z.record(z.string(), z.array(z.number().nullable())),
+    }),
+  },
   'recovery.begin': {
     summary:
       'Lets a controller continue alone, on a new timeline, after the quorum was lost for good. Refused if it hears a leader or a quorum, if it was removed, or if a reachable controller holds more.',

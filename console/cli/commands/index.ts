@@ -13,6 +13,7 @@ import {
   snapshotListCommand,
   snapshotVerifyCommand,
 } from './cluster/snapshot.js';
+import { snapshotSaveCommand } from './cluster/snapshot-save.js';
 import { statusCommand } from './cluster/status.js';
 import { supportBundleCommand } from './cluster/support-bundle.js';
 import { verifyCommand } from './cluster/verify.js';
@@ -123,6 +124,7 @@ export const commands: readonly Command[] = [
   eventsCommand,
   incidentsCommand,
   snapshotGroup,
+  snapshotSaveCommand,
   snapshotCreateCommand,
   snapshotListCommand,
   snapshotInspectCommand,

@@ -24,8 +24,10 @@ import {
 import { type Configuration, membersOf } from '../../raft/index.js';
 import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
+import type { SnapshotDownloads } from '../backups/downloads.js';
 import type { Context } from '../context/index.js';
 import type { History } from '../history/index.js';
+import type { RecentMetrics } from '../history/recent-metrics.js';
 import type { Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
@@ -55,6 +57,8 @@ export interface HandlerSources {
   readonly restoreFiles: RestoreFiles;
   readonly recovery: Recovery;
   readonly history: History;
+  readonly recentMetrics: RecentMetrics;
+  readonly downloads: SnapshotDownloads;
   readonly founding: Pick<Founding, 'overruleSigns'>;
   readonly watches: Pick<Watches, 'lostPast'>;
 }
@@ -293,6 +297,15 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
           : storage.verifySnapshot(found.path));
         return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };
       }),
+
+    'snapshot.open': ({ stale }, { requestId }) =>
+      repeats.once('snapshot.open', requestId, stale, async () => {
+        if (state.absence !== 'data-dir-lost') position();
+        if (!stale) await readBarrier(replica());
+        return sources.downloads.open(requestId);
+      }),
+    'snapshot.read': (params) => sources.downloads.read(params),
+    'metrics.recent': () => sources.recentMetrics.answer(),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
       repeats.once('recovery.begin', requestId, params, () =>

@@ -135,6 +135,7 @@ export class Controller {
     this.#status.now();
     this.#status.stop();
     this.#parts.api.stop();
+    this.#parts.downloads.stop();
     this.#watches.stop();
     this.#stopMember();
     this.#parts.history.stop();

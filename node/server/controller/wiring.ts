@@ -8,9 +8,11 @@ import { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type CataloguedSnapshot, transferFolderName } from '../../storage/index.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
+import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import { History } from '../history/index.js';
+import { RecentMetrics } from '../history/recent-metrics.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
 import { RestoreFiles } from '../operations/restore-files.js';
 import { LocalReplica } from '../replica/local-replica.js';
@@ -47,7 +49,10 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const snapshotServer = new SnapshotServer(storage);
   const restoreFiles = new RestoreFiles(context);
   const history = createHistory(context, watches);
+  const recentMetrics = new RecentMetrics(context);
+  watches.board.onStatus((status) => recentMetrics.note(status));
   const backups = createBackups(context);
+  const downloads = new SnapshotDownloads(context);
   const api = new ApiServer({ ...context, requestsPerSecondMax: config.requestsPerSecondMax });
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const report = new Report(context, { watches, replica, snapshotServer, backups, api, services });
@@ -67,7 +72,9 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     snapshotServer,
     restoreFiles,
     history,
+    recentMetrics,
     backups,
+    downloads,
     api,
     services,
     report,

@@ -145,6 +145,16 @@ const differenceSchema = z.object({
   ),
 });
 
+const savedSnapshotSchema = z.object({
+  /** The controller that wrote the snapshot. */
+  node: z.string(),
+  /** Path on this machine. */
+  path: z.string(),
+  sizeBytes: z.number(),
+  sha256: z.string(),
+  position: positionSchema,
+});
+
 const snapshotSchema = z.object({
   node: z.string(),
   /** Path on the controller. */
@@ -254,6 +264,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   },
   incidents: { schema: incidentsSchema, source: 'incidentsSchema' },
   'snapshot create': { schema: snapshotSchema, source: 'snapshotSchema' },
+  'snapshot save': { schema: savedSnapshotSchema, source: 'savedSnapshotSchema' },
   verify: { schema: verifySchema, source: 'verifySchema' },
   'context list': { schema: contextsSchema, source: 'contextsSchema' },
   'support-bundle': { schema: supportBundleSchema, source: 'supportBundleSchema' },
