@@ -47,6 +47,7 @@ export const directions: readonly Direction[] = [
         'console/cli/commands/controller/reset.ts',
         'console/cli/commands/controller/restore-from.ts',
         'console/cli/commands/cluster/snapshot.ts',
+        'console/cli/commands/cluster/snapshot-save.ts',
       ],
       folders: ['node'],
     },
