@@ -7,6 +7,7 @@ import type { Timeline } from '../../../messaging/position.js';
 import type { AppliedEntry } from '../../../node/member/member.js';
 import { decodeCommand, type ModelMeta, type ModelStore, type Outcome } from '../../../node/model/index.js';
 import type {
+  Append,
   Configuration,
   Entry,
   HardState,
@@ -63,6 +64,8 @@ export interface Remembered {
   leader: NodeId | undefined;
   leaderHeardAt: number;
   leaderSince: number;
+  /** The last tick at which this leader would have passed the check for a quorum. */
+  quorumAt: number;
   /** Since which tick it has been handing leadership over. */
   transferSince: number | undefined;
   readonly heardAt: Map<NodeId, number>;
@@ -104,6 +107,8 @@ export class Checker {
   readonly #votes = new Map<Term, Map<NodeId, readonly NodeId[]>>();
   /** Every entry that was ever on a disk, by term and index. */
   readonly #written = new Map<number, { readonly entry: Entry; readonly previousTerm: Term }>();
+  /** The term of the last entry of each append that was sent, by the leader's term and that entry's index. */
+  readonly #appended = new Map<number, Term>();
   readonly #committed: (Committed | undefined)[] = [];
   committedIndex: Index = 0;
   #termMax: Term = 1;
@@ -175,6 +180,7 @@ export class Checker {
       transferSince: undefined,
       leaderHeardAt: Number.NEGATIVE_INFINITY,
       leaderSince: 0,
+      quorumAt: 0,
       heardAt: new Map(),
       incarnations: new Map(disk.pasts.map((past) => [directoryOf(past.id, past.generation), past.life])),
     });
@@ -454,6 +460,7 @@ export class Checker {
       case 'heartbeat':
       case 'snapshot':
         if (message.type === 'snapshot') count(this.#coverage, 'snapshot: offered');
+        if (message.type === 'append') this.#noteAppend(message);
         if (this.leaders.get(message.term) !== id) {
           // The member may have been elected in this very event.
           this.observe(member);
@@ -513,7 +520,11 @@ export class Checker {
     }
   }
 
-  /** Acknowledged entries must be on disk, and equal the leader's. */
+  #noteAppend({ term, prevIndex, prevTerm, entries }: Append): void {
+    this.#appended.set(term * termStep + prevIndex + entries.length, entries.at(-1)?.term ?? prevTerm);
+  }
+
+  /** Acknowledged entries must be on disk, and equal the leader's, even if that leader has been deposed since. */
   #checkAcknowledgement({ id, disk }: Remembered, term: Term, index: Index): void {
     if (disk.hardState.term < term)
       this.violate(
@@ -527,18 +538,12 @@ export class Checker {
       );
     const leader = this.#leadingDirectories.get(term);
     const leaderDisk = leader === undefined ? undefined : this.records.get(leader)?.disk;
-    if (
-      leaderDisk === undefined ||
-      leaderDisk.hardState.term !== term ||
-      index > leaderDisk.lastIndex ||
-      index <= leaderDisk.point.index ||
-      index <= disk.point.index
-    )
-      return;
-    if (leaderDisk.termAt(index) !== disk.termAt(index))
+    const stored = leaderDisk?.hardState.term === term ? leaderDisk.termAt(index) : undefined;
+    const expected = this.#appended.get(term * termStep + index) ?? stored;
+    if (expected !== undefined && index > disk.point.index && expected !== disk.termAt(index))
       this.violate(
         'false acknowledgement',
-        `${id} acknowledges entry ${index} to ${leader} in term ${term}; it has term ${disk.termAt(index)} there, the leader ${leaderDisk.termAt(index)}`,
+        `${id} acknowledges entry ${index} to ${leader} in term ${term}; it has term ${disk.termAt(index)} there, the leader ${expected}`,
       );
   }
 
@@ -618,24 +623,31 @@ export class Checker {
       );
   }
 
-  /** A leader without a quorum steps down (dissertation, section 6.2). */
   ticked(member: Watched): void {
     const record = this.records.get(member.directory);
     if (record === undefined) return;
     record.ticks += 1;
     if (member.role === 'leader') this.#checkDecides(record);
     if (record.ticks % 4 === 0) this.#checkBeliefs(record, member);
-    if (record.ticks % 8 !== 0 || member.role !== 'leader' || record.role !== 'leader') return;
-    // With slow syncs, a leader bears the silence of a checkpoint as well.
-    const checkpointTicks = Math.min(3 * (member.status().timing?.syncTicks ?? 0), 10 * this.#electionTimeoutTicks);
-    const since = record.ticks - 3 * this.#electionTimeoutTicks - checkpointTicks - 4;
-    if (record.leaderSince >= since) return;
-    if (!this.#isQuorum(record, (voter) => voter === record.directory || (record.heardAt.get(voter) ?? 0) >= since)) {
-      this.violate(
-        'check-quorum',
-        `${record.id} still leads, and has not heard of a majority for three election timeouts`,
-      );
-    }
+    if (member.role === 'leader' && record.role === 'leader') this.#checkQuorum(record, member);
+  }
+
+  /**
+   * A leader without a quorum steps down (dissertation, section 6.2). It checks once per election timeout, so the check must
+   * have been passable at some tick of the last timeout. The allowed silence is that of the same tick, because it shrinks when
+   * a slow disk recovers.
+   */
+  #checkQuorum(record: Remembered, member: Watched): void {
+    const { ticks, directory, heardAt, leaderSince } = record;
+    const timeoutTicks = this.#electionTimeoutTicks;
+    const hasHeardWithin = (silentTicks: number): boolean =>
+      leaderSince >= ticks - silentTicks ||
+      this.#isQuorum(record, (voter) => voter === directory || (heardAt.get(voter) ?? 0) >= ticks - silentTicks);
+    // With slow syncs, a leader allows for the silence of a checkpoint. The first release reports no timing.
+    const checkpointTicks = (): number => Math.min(3 * (member.status().timing?.syncTicks ?? 0), 10 * timeoutTicks);
+    if (hasHeardWithin(timeoutTicks) || hasHeardWithin(checkpointTicks())) record.quorumAt = ticks;
+    else if (ticks - record.quorumAt > timeoutTicks)
+      this.violate('check-quorum', `${record.id} still leads, a whole election timeout after it lost its quorum`);
   }
 
   /** Section 4.2.2: a leader whose removal is committed, and applied by itself, leads no more. */

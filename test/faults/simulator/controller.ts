@@ -377,6 +377,7 @@ export class SimulatedController {
       },
       status: () => core.status(),
     };
+    this.#watchTicks(member, watched);
     member.setPriorities(world.priorities);
     this.incarnation = { number, member, watched, receive: undefined, operations: undefined };
     if (world.hasOperations && process.office !== undefined) {
@@ -410,6 +411,15 @@ export class SimulatedController {
         return sync();
       },
       probe: sync,
+    };
+  }
+
+  /** The checker measures timeouts in ticks of the core, which are independent of the member's other timers. */
+  #watchTicks({ core }: Member, watched: Watched): void {
+    const tick = core.tick.bind(core);
+    core.tick = () => {
+      tick();
+      this.log.checker.ticked(watched);
     };
   }
 
@@ -656,7 +666,6 @@ export class SimulatedController {
       if (this.#paused) return;
       this.#world.active = this;
       call();
-      if (this.incarnation?.number === number) this.log.checker.ticked(this.incarnation.watched);
     };
     this.#world.queue.schedule((this.#random.next() * intervalMs) / this.clockRate, next);
     return () => {
