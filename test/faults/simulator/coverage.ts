@@ -39,6 +39,7 @@ export const sections: readonly Section[] = [
         'recover, kill',
         'recover, power',
         'owe',
+        'overwrite',
         'rejoin',
       ],
       ...writeFaults.map((how) => `write fault, ${how}`),

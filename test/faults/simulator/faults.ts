@@ -179,6 +179,9 @@ export class Faults {
       case 'farewell':
         this.#farewell(action);
         return;
+      case 'overwrite':
+        this.#overwrite(action);
+        return;
       case 'owe':
         this.#owe(action);
         return;
@@ -497,6 +500,19 @@ export class Faults {
       this.#crash(leader, 'power', downMs);
       this.#crash(company, 'power', 5);
     });
+  }
+
+  #overwrite({ nth, forMs }: Extract<Action, { type: 'overwrite' }>): void {
+    const world = this.#world;
+    const leader = world.leader();
+    const follower = this.#find({ role: 'learner', nth }) ?? this.#find({ role: 'follower', nth });
+    if (leader === undefined || follower === undefined || follower === leader) return;
+    const others = world.controllers.filter((each) => each !== leader && each !== follower);
+    this.#lasting(forMs, this.#cutBetween([leader], others));
+    follower.stalledUntil = world.queue.now + forMs;
+    if (world.plan.backgroundSyncs !== true) this.#fill(follower, { what: 'everything', forMs: forMs + 20 });
+    // With background syncs, the first write begins at once, and only the second one waits.
+    for (const at of [0, 15]) world.queue.schedule(at, () => world.clients.at(-1)?.burst(1, leader));
   }
 
   /** Copies a disk now, and restores the copy later. If two processes ran from one disk, the first may come back after that. */

@@ -81,6 +81,12 @@ export type Action = { readonly at: number } & (
       readonly stallMs: number;
       readonly afterwards: 'nothing' | 'crash the others' | 'crash the leader' | 'strand again';
     }
+  /**
+   * A follower receives entries that only it and its leader have, while its disk hangs. The next leader replaces them before
+   * they are stored. Unless the follower syncs in the background, the write that hung then fails for lack of space, so that it
+   * is collected with the next one.
+   */
+  | { readonly type: 'overwrite'; readonly nth: number; readonly forMs: number }
   /** Heartbeats of the leader arrive, its entries do not, or no answer to them: as when one of its connections hangs. */
   | { readonly type: 'hung lane'; readonly direction: 'out' | 'in'; readonly writes: number; readonly forMs: number }
   | { readonly type: 'clock rate'; readonly who: Who; readonly rate: number; readonly forMs: number }
@@ -480,6 +486,7 @@ export const actionTypes: readonly string[] = [
   'operation',
   'hung lane',
   'rejoin',
+  'overwrite',
 ];
 
 /** How often a kind comes when a schedule has it; the mean of how many of its actions there are. */
@@ -731,7 +738,23 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
     const network = { ...drawn.network, loss: 0, straggling: 0 };
     return { ...drawn, priorities, network, faultsMs: 4 * hungLaneMs, actions: drawHungLanes(random) };
   }
-  return { ...drawn, priorities, actions: actions.sort(byMoment) };
+  actions.sort(byMoment);
+  // The others can elect a leader without the follower's entries only if it is a learner, or one of five voters.
+  if (profile === 'disks' && (voters === 5 || (voters >= 3 && drawn.learners > 0))) {
+    const overwrite = drawOverwrite(random, faultsMs);
+    return { ...drawn, priorities, faultsMs: overwrite.at + 2 * overwrite.forMs, actions: [...actions, overwrite] };
+  }
+  return { ...drawn, priorities, actions };
+}
+
+/** It comes after the other faults, because it needs a leader, and then an election that nothing disturbs. */
+function drawOverwrite(random: Random, faultsMs: number): Extract<Action, { type: 'overwrite' }> {
+  return {
+    type: 'overwrite',
+    at: faultsMs + random.between(300, 600),
+    nth: random.between(0, 7),
+    forMs: random.between(200, 500),
+  };
 }
 
 function drawRestores(random: Random, howMany: number, faultsMs: number): Action[] {
