@@ -22,7 +22,7 @@ export function handleAppend(s: MemberState, message: Append): void {
   const { from: to, prevIndex, prevTerm } = message;
   const entries = storable(s, message);
   // Drop the append; the leader repeats it until the disk has room.
-  if (entries === undefined) return;
+  if (entries === undefined || contradictsCommitted(s, message)) return;
   if (prevIndex < log.commit) {
     acceptPastCommit(s, { ...message, entries });
     return;
@@ -56,16 +56,24 @@ function holdsAll({ log }: MemberState, { prevIndex, prevTerm, entries }: Append
   return log.matches(prevIndex, prevTerm) && entries.every(({ index, term }) => log.matches(index, term));
 }
 
+/**
+ * Whether the leader has another entry at an index that is committed here. That happens only after another member voted on a
+ * disk that was rolled back. This member may then hold the only copy of acknowledged writes, so it neither stores nor
+ * acknowledges such an append. It keeps running, so that the leader can report it and its model can be saved.
+ */
+function contradictsCommitted({ log }: MemberState, { prevIndex, prevTerm, entries }: Append): boolean {
+  if (prevIndex >= log.commit) return false;
+  const index = Math.min(log.commit, prevIndex + entries.length);
+  const leaderTerm = entries[index - prevIndex - 1]?.term ?? prevTerm;
+  return (log.term(index) ?? leaderTerm) !== leaderTerm;
+}
+
 /** Handles an append that begins below the commit index. Committed entries match every leader's log, so they are skipped. */
 function acceptPastCommit(s: MemberState, message: Append): void {
   const { log } = s;
   const known = log.commit;
   const knownTerm = log.term(known);
-  const atCommit = message.entries[known - message.prevIndex - 1];
-  invariant(
-    knownTerm !== undefined && (atCommit === undefined || atCommit.term === knownTerm),
-    () => `leader ${message.from} of term ${message.term} has another entry ${known}, which is committed here`,
-  );
+  invariant(knownTerm !== undefined, 'the log lacks the entry at its commit index');
   const lastNew = log.maybeAppend(known, knownTerm, message.entries.slice(known - message.prevIndex));
   invariant(lastNew !== undefined, 'the log does not match itself');
   log.commitTo(Math.min(message.commit, lastNew));

@@ -12,7 +12,8 @@ export function hasDiverged(raft: NodeStatus['raft'], leader: Leader, log: Pick<
   // Otherwise this leader may be an outdated one.
   if (raft?.leader !== leader.id || raft.term !== leader.term) return false;
   if (raft.commit > leader.lastIndex) return true;
-  // A status names the term of the last entry only.
-  if (raft.commit !== raft.lastIndex || raft.commit > leader.commit) return false;
-  return (log.term(raft.commit) ?? raft.lastTerm) !== raft.lastTerm;
+  const term = raft.commit > leader.commit ? undefined : log.term(raft.commit);
+  if (term === undefined) return false;
+  // A status names the term of the last entry only, and no entry before it has a later term.
+  return raft.commit === raft.lastIndex ? term !== raft.lastTerm : term > raft.lastTerm;
 }

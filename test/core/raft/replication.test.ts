@@ -215,20 +215,17 @@ test('a heartbeat never carries a commit index beyond what the follower holds', 
   t.true(match < cluster.raft('a').commit);
 });
 
-test('a member whose disk forgot what it acknowledged stops instead of going on', (t) => {
-  const cluster = new Cluster(['a', 'b', 'c']).elect('a');
-  fill(cluster, 3);
-  const b = cluster.member('b');
-  b.crash();
-  const { hard } = b.disk;
-  t.throws(
-    () => {
-      b.disk.store({ entries: [{ type: 'empty', term: 2, index: 4 }], hardState: { ...hard, term: 2, commit: 4 } });
-      b.restart();
-      cluster.tick(1);
-    },
-    { name: 'InvariantViolation' },
-  );
+test('a follower whose committed entries the leader contradicts keeps them, acknowledges nothing, and does not stop', (t) => {
+  const lone = new Lone({ log: [1, 2, 2], commit: 3 });
+  const append = (prevIndex: number, prevTerm: number, terms: readonly number[]) => {
+    const entries = terms.map((term, place) => ({ type: 'empty', term, index: prevIndex + 1 + place }) as const);
+    return lone.hear({ type: 'append', term: 3, prevIndex, prevTerm, commit: 1, entries });
+  };
+  t.deepEqual(append(1, 1, [3, 3, 3]), [], 'a longer log');
+  t.deepEqual(append(1, 1, [3]), [], 'a shorter log');
+  t.deepEqual(append(2, 3, []), [], 'a probe');
+  t.like(lone.raft.status(), { lastIndex: 3, lastTerm: 2, commit: 3 });
+  t.like(append(1, 1, [2, 2, 3]), [{ type: 'appendReply', rejected: false, index: 4 }]);
 });
 
 test('a log that ends before what was committed does not start', (t) => {

@@ -132,6 +132,7 @@ test('a follower has diverged if it has committed an entry that its leader lacks
     hasDiverged({ leader: 'n1', term: 5, lastIndex, lastTerm, commit: lastIndex, ...more } as never, leader, log);
   t.true(diverged(13, 3), 'beyond the end');
   t.true(diverged(10, 3), 'another entry at that index');
+  t.true(diverged(11, 3, { commit: 10 }), 'another entry below an uncommitted tail');
   t.false(diverged(8, 2), 'only behind');
   t.false(diverged(3, 1), 'behind the compaction point');
   t.false(diverged(13, 3, { commit: 8 }), 'an uncommitted tail');
