@@ -86,6 +86,8 @@ export class BusConnection {
     host: 'localhost',
     port: 4222,
   };
+  /** Changes the text of incoming messages, as a fault of the receiving program would. */
+  garble: ((text: string) => string) | undefined;
   readonly #bus: Bus;
   readonly #options: BusConnectionOptions;
   readonly #interests = new Set<Interest>();
@@ -126,7 +128,8 @@ export class BusConnection {
     this.#bus.time.after(0, tell, this.#options.owner);
   }
 
-  deliver(interest: Interest, subject: string, data: Uint8Array, reply: string | undefined): void {
+  deliver(interest: Interest, subject: string, sent: Uint8Array, reply: string | undefined): void {
+    const data = this.garble === undefined ? sent : Buffer.from(this.garble(Buffer.from(sent).toString()));
     this.#carry('down', () => {
       if (interest.isClosed) return;
       interest.received += 1;

@@ -2,11 +2,19 @@
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
-import { clientOf, draftOf } from './clients.js';
-import type { Fleet } from './fleet.js';
+import { draftOf } from './clients.js';
+import type { Episode } from './fleet.js';
+import {
+  diskRolledBack,
+  emptiedMember,
+  memberFromCopy,
+  nextBackup,
+  recovery,
+  rejoin,
+  wrongClock,
+} from './member-episodes.js';
+import { sameRequestId, undo } from './request-episodes.js';
 import { clusterName } from './site.js';
-
-export type Episode = (fleet: Fleet) => Promise<void>;
 
 /** The first start of all machines, in any order. */
 export const founding: Episode = async (fleet) => {
@@ -49,50 +57,28 @@ const faults: Episode = async (fleet) => {
   }
 };
 
-const emptiedMember: Episode = async (fleet) => {
-  const [machine] = fleet.shuffled();
-  fleet.clients.start();
-  await machine.kill();
-  machine.erase();
-  await fleet.wait(0, 3);
-};
-
-/** A member goes back to before writes that only one other member holds, and that one is away. */
-const memberFromCopy: Episode = async (fleet) => {
-  const [holder, copied, behind] = fleet.shuffled();
-  await copied.kill();
-  copied.copy();
-  await fleet.settle();
-  await behind.kill();
-  await fleet.wait(1, 2);
-  for (let count = 0; count < 5; count += 1) await fleet.clients.write();
-  await fleet.killAll();
-  copied.restoreCopy(fleet.site.random.chance(0.7));
-  fleet.startAll([copied, behind]);
-  fleet.clients.start();
-  await fleet.wait(5, 10);
-  holder.start();
-};
-
+/** All members go back to older copies, perhaps twice in a row. */
 const clusterFromCopies: Episode = async (fleet) => {
-  const { clients, site } = fleet;
+  const { clients, site, members } = fleet;
+  const isSecondLoss = members[0].model?.meta()?.lostHistory !== undefined;
   await fleet.killAll();
-  for (const machine of fleet.members) machine.copy();
+  for (const machine of members) machine.copy();
   const kept = new Map(clients.acknowledged);
   await fleet.settle();
   await fleet.killAll();
-  for (const machine of fleet.members) machine.restoreCopy(site.random.chance(0.5));
+  for (const machine of members) machine.restoreCopy(site.random.chance(0.5));
   clients.acknowledged = kept;
-  fleet.allow('timeline');
+  // A second loss within a day is left to an operator.
+  if (!isSecondLoss) fleet.allow('timeline');
   fleet.startAll();
   await fleet.wait(10, 20);
-  // A second loss within a day is left to an operator.
-  if (!isAlarmed(fleet, 'routers-not-following')) return;
-  await fleet.run({ workflow: 'adopt' });
+  if (isSecondLoss) {
+    fleet.allow('timeline');
+    return fleet.run({ workflow: 'adopt' });
+  }
+  await fleet.settle();
+  if (site.random.chance(0.3)) await clusterFromCopies(fleet);
 };
-
-const isAlarmed = ({ members }: Fleet, alarm: string): boolean =>
-  members.some(({ facts }) => facts?.status.alarms.some(({ code }) => code === alarm));
 
 const volumesNotMounted: Episode = async (fleet) => {
   await fleet.killAll();
@@ -106,7 +92,7 @@ const volumesNotMounted: Episode = async (fleet) => {
 /** Blank machines with the founders' command have heard the cluster, which is then silent for a while. */
 const sparesWait: Episode = async (fleet) => {
   // A router would be a sign of its own.
-  await Promise.all(fleet.routers.map((router) => router.stop()));
+  await fleet.stopRouters();
   fleet.startAll(fleet.spares);
   await fleet.wait(2, 3);
   await fleet.killAll();
@@ -127,7 +113,7 @@ const impostor: Episode = async (fleet) => {
   await fleet.run({ workflow: 'rollback' });
   await fleet.clients.api.request('model.create', draftOf('foreign'));
   await fleet.wait(20, 30);
-  if (!isAlarmed(fleet, 'routers-not-following')) fleet.site.violate('status silent', 'no alarm names the routers');
+  if (!fleet.isAlarmed('routers-not-following')) fleet.site.violate('status silent', 'no alarm names the routers');
   const left = readdirSync(machine.backupDirectory);
   const gone = backups.find((name) => !left.includes(name));
   if (gone !== undefined) fleet.site.violate('backup deleted', `${gone} of the first cluster is gone`);
@@ -135,16 +121,23 @@ const impostor: Episode = async (fleet) => {
   machine.mount();
 };
 
-/** All data is lost, and an operator begins anew and adopts the routers. */
+/** All data is lost, and an operator begins anew and adopts the routers, which may have been stopped meanwhile. */
 const beginAnew: Episode = async (fleet) => {
-  const { clients } = fleet;
+  const { clients, site } = fleet;
+  if (site.random.chance(0.5)) {
+    // Without routers, only a backup shows that there was a cluster.
+    await nextBackup(fleet, fleet.members[0]);
+    await fleet.stopRouters();
+  }
   await fleet.killAll();
   for (const machine of fleet.members) machine.erase();
   fleet.startAll();
   await fleet.wait(7, 10);
   fleet.allow('cluster', 'timeline');
   await Promise.all(fleet.members.map(({ id }) => clients.api.request('cluster.bootstrap', {}, { node: id })));
+  await Promise.all(fleet.routers.map((router) => router.start()));
   await fleet.wait(15, 20);
+  if (!fleet.isAlarmed('routers-not-following')) site.violate('status silent', 'no alarm names the routers');
   clients.acknowledged.clear();
   fleet.allow('timeline');
   await fleet.run({ workflow: 'adopt' });
@@ -179,6 +172,16 @@ const faultyRouter: Episode = async (fleet) => {
   connection.publish(subject, JSON.stringify({ ...heartbeat, leaving: true }));
 };
 
+/** One router stores a change wrongly. It must be reloaded alone, without a new timeline. */
+const routerDiffers: Episode = async (fleet) => {
+  const router = fleet.site.random.pick(fleet.routers);
+  if (fleet.members.filter(({ facts }) => facts?.status.copied).length > 1) fleet.allow('timeline');
+  router.setFaulty(true);
+  await fleet.clients.write();
+  await fleet.wait(1, 2);
+  router.setFaulty(false);
+};
+
 const restore: Episode = async (fleet) => {
   const { clients } = fleet;
   const [{ id: node }] = fleet.shuffled();
@@ -205,50 +208,25 @@ const migration: Episode = async (fleet) => {
   await fleet.run({ workflow: 'rollback', node: stays.id });
   await fleet.killAll(others);
   await fleet.run({ workflow: 'migrate' });
-  for (const machine of others) {
-    machine.erase();
-    machine.start();
-    await fleet.run({ workflow: 'join', node: machine.id });
-  }
+  await fleet.rejoin(others);
   await fleet.clients.checkHistory();
-};
-
-/** Two different writes under one request id, at the same moment. */
-const sameRequestId: Episode = async ({ site, clients }) => {
-  const requestId = randomUUID();
-  const write = async (from: string): Promise<void> => {
-    const id = `${from}-${requestId}`;
-    await clientOf(site, from).request('model.create', draftOf(id), { requestId });
-    clients.acknowledged.set(id, requestId);
-  };
-  await Promise.allSettled([write('ann'), write('bob')]);
-};
-
-/** An undo races with an update of the same entity, beside a request with a similar id. */
-const undo: Episode = async ({ site, clients }) => {
-  const { api } = clients;
-  const name = `create-${clients.requests}`;
-  const [similar, id] = [`${name}-web`, `${name}-web-2`];
-  for (const each of [similar, id]) await api.request('model.create', draftOf(each), { requestId: each });
-  clients.acknowledged.set(similar, similar);
-  const update = async (): Promise<void> => {
-    await site.time.sleep(site.random.next() * 4);
-    await clientOf(site, 'bob').request('model.update', { kind: 'service', id, patch: { tags: { owner: 'bob' } } });
-    clients.acknowledged.set(id, id);
-  };
-  await Promise.allSettled([api.request('model.undo', { change: id }), update()]);
 };
 
 export const episodes: Readonly<Record<string, Episode>> = {
   faults,
   'emptied member': emptiedMember,
   'member from a copy': memberFromCopy,
+  'disk rolled back': diskRolledBack,
+  recovery,
+  'removed id joined again': rejoin,
+  'wrong clock': wrongClock,
   'cluster from copies': clusterFromCopies,
   'volumes not mounted': volumesNotMounted,
   'spare machines': sparesWait,
   'another cluster': impostor,
   'new cluster and adoption': beginAnew,
   'faulty router': faultyRouter,
+  'router differs': routerDiffers,
   restore,
   migration,
   'same request id': sameRequestId,

@@ -7,7 +7,7 @@ const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1
 
 test('whole controllers and routers keep their promises through every kind of episode', async (t) => {
   t.timeout(600_000);
-  const { failures, coverage } = await run(1, 15);
+  const { failures, coverage } = await run(1, Object.keys(episodes).length);
   t.deepEqual(failures, []);
   t.is(Object.keys(coverage).length, Object.keys(episodes).length);
 });

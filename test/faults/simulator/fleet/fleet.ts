@@ -10,6 +10,9 @@ import type { Site } from './site.js';
 /** What only an operator, or a real loss of history, may bring about. */
 export type Change = 'cluster' | 'timeline';
 
+/** Something that happens to a fleet. It begins on a settled fleet, which must settle again afterwards. */
+export type Episode = (fleet: Fleet) => Promise<void>;
+
 const lookEveryMs = 250;
 const everything = { limit: Number.MAX_SAFE_INTEGER };
 
@@ -17,6 +20,8 @@ export class Fleet {
   readonly site: Site;
   readonly members: readonly [Machine, Machine, Machine];
   readonly spares: readonly Machine[];
+  /** Machines with the data directories of removed members. */
+  readonly retired: Machine[] = [];
   readonly routers: readonly SimulatedRouter[];
   readonly clients: Clients;
   readonly #seen: Readonly<Record<Change, Set<string>>> = { cluster: new Set(), timeline: new Set() };
@@ -42,13 +47,17 @@ export class Fleet {
   /** Checks for ever that no cluster or timeline begins on a guess. */
   async watch(): Promise<never> {
     for (;;) {
-      for (const { id, model } of [...this.members, ...this.spares]) {
-        const meta = model?.meta();
-        if (meta === undefined) continue;
-        this.#note('cluster', meta.clusterId, id);
-        this.#note('timeline', meta.position.timeline.id, id);
-      }
+      this.#look();
       await this.site.time.sleep(lookEveryMs);
+    }
+  }
+
+  #look(): void {
+    for (const { id, model } of [...this.members, ...this.spares]) {
+      const meta = model?.meta();
+      if (meta === undefined) continue;
+      this.#note('cluster', meta.clusterId, id);
+      this.#note('timeline', meta.position.timeline.id, id);
     }
   }
 
@@ -60,6 +69,24 @@ export class Fleet {
   /** The members in random order. */
   shuffled(): readonly [Machine, Machine, Machine] {
     return this.site.random.shuffle(this.members) as [Machine, Machine, Machine];
+  }
+
+  isAlarmed(code: string): boolean {
+    return this.members.some((each) => each.hasAlarm(code));
+  }
+
+  async stopRouters(): Promise<void> {
+    await Promise.all(this.routers.map((router) => router.stop()));
+  }
+
+  /** Joins blank machines whose ids were removed. They wait for the operator, although they run the founders' command. */
+  async rejoin(machines: readonly Machine[]): Promise<void> {
+    for (const machine of machines) machine.erase();
+    this.startAll(machines);
+    await this.wait(3, 5);
+    const early = machines.find(({ facts }) => facts?.status.clusterId !== null);
+    if (early !== undefined) this.site.violate('joined on a guess', `${early.id} joined under a removed id by itself`);
+    for (const { id } of machines) await this.run({ workflow: 'join', node: id });
   }
 
   async killAll(machines: readonly Machine[] = this.members): Promise<void> {
@@ -103,7 +130,7 @@ export class Fleet {
     });
   }
 
-  /** Ends all faults, and waits until every member and router holds every acknowledged write, and the cluster is healthy. */
+  /** Ends all faults, and waits until every member and router holds every acknowledged write. */
   async settle(): Promise<void> {
     await this.clients.stop();
     for (const each of [...this.members, ...this.routers]) each.setConnected(true);
@@ -112,6 +139,9 @@ export class Fleet {
     await this.clients.write();
     await this.until(() => this.#difference());
     await this.clients.checkOne(patienceMs);
+    // What an episode allowed and did not use must not excuse a guess in the next one.
+    this.#look();
+    for (const change of ['cluster', 'timeline'] as const) this.#allowed[change] = this.#seen[change].size;
   }
 
   #difference(): string | undefined {

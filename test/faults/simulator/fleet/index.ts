@@ -38,8 +38,10 @@ export async function simulateFleet(seed: number, onTrace?: (line: string) => vo
   async function play(): Promise<void> {
     await founding(fleet);
     await fleet.settle();
+    const all = Object.entries(episodes);
     for (let count = 0; count < episodesOfSchedule; count += 1) {
-      const [name, episode] = random.pick(Object.entries(episodes));
+      // Consecutive seeds begin with different episodes, so that a short run has them all.
+      const [name, episode] = (count === 0 ? all[seed % all.length] : undefined) ?? random.pick(all);
       trace?.(`episode: ${name}`);
       coverage[`fleet: ${name}`] = (coverage[`fleet: ${name}`] ?? 0) + 1;
       await episode(fleet);
@@ -60,7 +62,7 @@ export async function simulateFleet(seed: number, onTrace?: (line: string) => vo
     );
   } finally {
     process.off('unhandledRejection', onRejection);
-    for (const machine of [...fleet.members, ...fleet.spares]) machine.abandon();
+    for (const machine of [...fleet.members, ...fleet.spares, ...fleet.retired]) machine.abandon();
     rmSync(directory, { recursive: true, force: true });
   }
   return { seed, violation, events: time.events, operations: fleet.clients.requests, virtualMs: time.now, coverage };

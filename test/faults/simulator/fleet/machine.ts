@@ -1,6 +1,6 @@
 /** A machine that runs a whole controller on real files: API, founding, router service, workflows and backups. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
@@ -11,6 +11,7 @@ import { createLog } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
 import { connectionNames } from '../../../../node/server/observe/index.js';
 import { decideBeginning } from '../../../../node/server/start/decide-beginning.js';
+import { writeMarkNames } from '../../../../node/storage/directory/write-mark.js';
 import {
   type BackupFolder,
   type DirectoryStorage,
@@ -39,15 +40,19 @@ export class Machine {
   readonly id: string;
   readonly dataDirectory: string;
   readonly backupDirectory: string;
+  /** The error of the wall clock, from the next start on. */
+  clockOffsetMs = 0;
+  /** Set on a machine whose directory was removed from the cluster, and whose id another machine has taken. */
+  isSuperseded = false;
   readonly #site: Site;
   #incarnation: Incarnation | undefined;
   #isConnected = true;
 
-  constructor(site: Site, id: string) {
+  constructor(site: Site, id: string, host = id) {
     this.#site = site;
     this.id = id;
-    this.dataDirectory = join(site.directory, id, 'data');
-    this.backupDirectory = join(site.directory, id, 'backups');
+    this.dataDirectory = join(site.directory, host, 'data');
+    this.backupDirectory = join(site.directory, host, 'backups');
   }
 
   get isRunning(): boolean {
@@ -62,10 +67,15 @@ export class Machine {
     return this.#incarnation?.controller.facts();
   }
 
+  hasAlarm(code: string): boolean {
+    return this.facts?.status.alarms.some((alarm) => alarm.code === code) === true;
+  }
+
   /** Has no effect on a running machine. By default, the controller is one of three founders. */
   start(settings: Partial<ControllerConfig> = { bootstrapExpect: 3 }): void {
     if (this.#incarnation !== undefined) return;
     const process = new SimulatedProcess((error) => this.#incarnation?.controller.failed(error));
+    process.clockOffsetMs = this.clockOffsetMs;
     this.#incarnation = this.#site.time.within(process, () => this.#begin(process, this.#configOf(settings)));
     this.setConnected(this.#isConnected);
   }
@@ -123,7 +133,25 @@ export class Machine {
     } else
       for (const file of readdirSync(this.#aside, { withFileTypes: true }).filter((each) => each.isFile()))
         writeFileSync(join(this.dataDirectory, file.name), readFileSync(join(this.#aside, file.name)));
-    rmSync(this.#aside, { recursive: true });
+    this.discardCopy();
+  }
+
+  discardCopy(): void {
+    rmSync(this.#aside, { recursive: true, force: true });
+  }
+
+  /** Rolls the whole disk back to the copy. The files keep their identity, so the directory itself shows nothing. */
+  rollBack(): void {
+    const [[now], [then]] = [writeMarkNames(this.dataDirectory), writeMarkNames(this.#aside)];
+    if (now === undefined || then === undefined) throw new Error(`${this.id} has no write mark`);
+    renameSync(join(this.dataDirectory, now), join(this.dataDirectory, then));
+    this.restoreCopy(true);
+  }
+
+  /** Attaches the volume to another machine, which leaves this one blank. */
+  moveVolumeTo(other: Machine): void {
+    mkdirSync(dirname(other.dataDirectory), { recursive: true });
+    renameSync(this.dataDirectory, other.dataDirectory);
   }
 
   get #aside(): string {
@@ -170,8 +198,10 @@ export class Machine {
     const write = (line: string): void => trace?.(`${this.id} ${line.trim()}`);
     const log = createLog({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });
     const onFatal = (error: unknown): void => {
-      if (this.#incarnation?.process === process)
-        violate('controller ends', `${this.id}: ${toQuorateError(error).message}`);
+      if (this.#incarnation?.process !== process) return;
+      const { code, message } = toQuorateError(error);
+      if (this.isSuperseded && code === 'id-in-use') void this.kill();
+      else violate('controller ends', `${this.id}: ${message}`);
     };
     const connections = { control: control.asNats, bulk: bulk.asNats, service: service.asNats };
     const controller = new Controller({

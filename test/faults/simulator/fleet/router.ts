@@ -62,6 +62,12 @@ export class SimulatedRouter {
     this.#connection?.setUp(isConnected);
   }
 
+  /** While this is set, the router stores other attributes than it was sent. */
+  setFaulty(isFaulty: boolean): void {
+    if (this.#connection === undefined) return;
+    this.#connection.garble = isFaulty ? (text) => text.replaceAll('["z","a"]', '["y","a"]') : undefined;
+  }
+
   #check({ type, entity, position, source }: RouterChange): void {
     const { violate } = this.#site;
     if (type === 'deleted' && this.#mustKeep(entity.id))

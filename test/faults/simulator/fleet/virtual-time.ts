@@ -14,6 +14,8 @@ export class SimulatedProcess {
   isAlive = true;
   /** Its callbacks wait until this moment, as after SIGSTOP. */
   pausedUntil = 0;
+  /** The error of its wall clock. */
+  clockOffsetMs = 0;
   readonly onUncaught: (error: unknown) => void;
 
   constructor(onUncaught: (error: unknown) => void) {
@@ -29,6 +31,8 @@ const realSetImmediate = setImmediate;
 
 export class VirtualTime {
   events = 0;
+  /** How long work waits when it yields to the event loop. On a busy controller, whole writes happen meanwhile. */
+  yieldMs = turnMs;
   readonly #queue = new EventQueue();
   readonly #processes = new AsyncLocalStorage<SimulatedProcess | undefined>();
   readonly #random: Random;
@@ -92,8 +96,8 @@ export class VirtualTime {
   #replaceBuiltins(): () => void {
     const replacements: readonly (readonly [object, Readonly<Record<string, unknown>>])[] = [
       [globalThis, this.#timerFunctions()],
-      [timers, { setImmediate: () => this.sleep(turnMs), setTimeout: (delayMs: number) => this.sleep(delayMs) }],
-      [Date, { now: () => beganAt + Math.floor(this.now) }],
+      [timers, { setImmediate: () => this.sleep(this.yieldMs), setTimeout: (delayMs: number) => this.sleep(delayMs) }],
+      [Date, { now: () => beganAt + Math.floor(this.now) + (this.#processes.getStore()?.clockOffsetMs ?? 0) }],
       [performance, { now: () => this.now }],
       [Math, { random: () => this.#random.next() }],
       [crypto, { randomUUID: () => this.#uuid() }],

@@ -1,0 +1,47 @@
+/** Episodes in which requests race with each other. */
+import { randomUUID } from 'node:crypto';
+import { clientOf, draftOf } from './clients.js';
+import type { Episode } from './fleet.js';
+
+/** Two different writes under one request id at the same moment, and two different snapshots one after the other. */
+export const sameRequestId: Episode = async ({ site, clients, members }) => {
+  const requestId = randomUUID();
+  const write = async (from: string): Promise<void> => {
+    const id = `${from}-${requestId}`;
+    await clientOf(site, from).request('model.create', draftOf(id), { requestId });
+    clients.acknowledged.set(id, requestId);
+  };
+  await Promise.allSettled([write('ann'), write('bob')]);
+
+  const options = { node: site.random.pick(members).id, requestId: randomUUID() };
+  for (const name of [`${randomUUID()}.snapshot`, `${randomUUID()}.snapshot`]) {
+    const answer = await clients.api.request('snapshot.create', { name }, options).catch(() => undefined);
+    if (answer?.path.endsWith(name) === false) site.violate('acknowledged and not done', `${name} was not written`);
+  }
+};
+
+const races = 6;
+/** An undo yields twice while it is planned, so an update can commit before, during or after the planning. */
+const busyYieldMs = 5;
+
+/** Undos race with updates of the same entities on a busy controller, each beside a request with a similar id. */
+export const undo: Episode = async ({ site, clients }) => {
+  const { time, random } = site;
+  const { api } = clients;
+  const bob = clientOf(site, 'bob');
+  const idleYieldMs = time.yieldMs;
+  time.yieldMs = busyYieldMs;
+  for (let race = 0; race < races; race += 1) {
+    const similar = `create-${clients.requests}-${race}-web`;
+    const id = `${similar}-2`;
+    for (const each of [similar, id]) await api.request('model.create', draftOf(each), { requestId: each });
+    clients.acknowledged.set(similar, similar);
+    const update = async (): Promise<void> => {
+      await time.sleep(random.next() * 3 * busyYieldMs);
+      await bob.request('model.update', { kind: 'service', id, patch: { tags: { owner: 'bob' } } });
+      clients.acknowledged.set(id, id);
+    };
+    await Promise.allSettled([api.request('model.undo', { change: id }), update()]);
+  }
+  time.yieldMs = idleYieldMs;
+};
