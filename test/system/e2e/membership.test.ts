@@ -2,11 +2,12 @@
 import test from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
 import { startCluster, startOperation } from '../../support/cluster.js';
+import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { ended } from '../restore/support.js';
 import { startLoad } from './load.js';
 
-// Each test goes on from the state that the one before it left.
+const step = scenario();
 const cluster = await startCluster();
 const load = startLoad(cluster.api, 1);
 const events: string[] = [];
@@ -24,7 +25,7 @@ const doneSteps = ({ steps, verifications }: OperationView): readonly string[] =
 const knowsItsRemoval = (id: string) =>
   cluster.waitUntil((all) => all.get(id)?.state === 'removed', `${id} to know that it was removed`);
 
-test.serial('the leader hands over before it is made a learner, and is made a voter again', async (t) => {
+step('the leader hands over before it is made a learner, and is made a voter again', async (t) => {
   const leader = await cluster.leader();
   t.deepEqual(doneSteps(await cluster.run({ workflow: 'demote', node: leader })), [
     'transfer-leadership',
@@ -38,13 +39,13 @@ test.serial('the leader hands over before it is made a learner, and is made a vo
   t.deepEqual(await rolesOf(), ['n1 voter', 'n2 voter', 'n3 voter']);
 });
 
-test.serial('a blank controller takes no request that is meant for any member', async (t) => {
+step('a blank controller takes no request that is meant for any member', async (t) => {
   await cluster.startBlank('n4');
   for (let time = 0; time < 20; time += 1)
     await t.notThrowsAsync(cluster.api.request('model.changes', { after: null }));
 });
 
-test.serial('the leader is killed in the middle of a join: the next one finishes it', async (t) => {
+step('the leader is killed in the middle of a join: the next one finishes it', async (t) => {
   const leader = await cluster.leader();
   const { id } = await startOperation(cluster.api, { workflow: 'join', node: 'n4' });
   await cluster.kill(leader);
@@ -55,7 +56,7 @@ test.serial('the leader is killed in the middle of a join: the next one finishes
   t.deepEqual(await rolesOf(), ['n1 voter', 'n2 voter', 'n3 voter', 'n4 voter']);
 });
 
-test.serial('the dead member is replaced by a blank one; when it comes back it learns of it', async (t) => {
+step('the dead member is replaced by a blank one; when it comes back it learns of it', async (t) => {
   const dead = ['n1', 'n2', 'n3'].find((id) => !cluster.node(id).isRunning()) ?? '';
   await cluster.startBlank('n5');
   const operation = await cluster.replace(dead, 'n5');
@@ -77,7 +78,7 @@ test.serial('the dead member is replaced by a blank one; when it comes back it l
   await cluster.stop(dead);
 });
 
-test.serial('a leader that is removed hands over first, knows it after a restart, and never joins again', async (t) => {
+step('a leader that is removed hands over first, knows it after a restart, and never joins again', async (t) => {
   const [target = ''] = await cluster.followers();
   await cluster.transfer(target);
   await cluster.waitUntil((all) => all.get(target)?.raft?.role === 'leader', `${target} to lead`);
@@ -94,7 +95,7 @@ test.serial('a leader that is removed hands over first, knows it after a restart
   await cluster.stop(target);
 });
 
-test.serial('no write failed meanwhile, and each change of membership was published', async (t) => {
+step('no write failed meanwhile, and each change of membership was published', async (t) => {
   await load.progress(5);
   await load.stop();
   t.deepEqual(load.failures, []);

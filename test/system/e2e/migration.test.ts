@@ -10,13 +10,14 @@ import { subjectsOf } from '../../../messaging/subjects.js';
 import { firstDisagreement } from '../../support/agreement.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
+import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { type Load, startLoad } from './load.js';
 
 const routers = ['r1'];
 
-// Each test goes on from the state that the one before it left.
+const step = scenario();
 const cluster = await startCluster({ standalone: true, routers: routers.length });
 for (const id of routers) await cluster.router(id).process?.waitForLog('"message":"live"');
 test.after.always(() => cluster.end());
@@ -86,7 +87,7 @@ const stepsOf = ({ steps, verifications }: OperationView) =>
       `${step} ${state} (${(finishedAt ?? 0) - (startedAt ?? 0)} ms): ${detail}`,
   );
 
-test.serial(
+step(
   'routers that took high legacy indexes take the small raft indexes after them, and those of a rollback and of a second migration',
   async (t) => {
     t.timeout(300_000);
@@ -136,37 +137,34 @@ test.serial(
   },
 );
 
-test.serial(
-  'a cluster of three rolls back: the others are removed and know it, also the one that was away',
-  async (t) => {
-    t.timeout(300_000);
-    const load = startLoad(cluster.api, 1, { label: 'load-three' });
-    await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
-    for (const id of ['n2', 'n3']) await cluster.join(id);
-    await load.progress(10);
-    await cluster.transfer('n2');
-    await cluster.kill('n3', 'SIGKILL');
-    const rolledBack = await cluster.run({ workflow: 'rollback', node: 'n1' }, 90_000);
-    t.log(...stepsOf(rolledBack));
-    t.regex(stepsOf(rolledBack).join(), /n2: it knows; n3: it is unreachable/);
-    await cluster.restart('n3');
-    await cluster.waitUntil(
-      (all) => all.get('n2')?.state === 'removed' && all.get('n3')?.state === 'removed',
-      'both to say that they are removed',
-    );
-    t.is(cluster.statuses().get('n1')?.state, 'standalone');
-    await load.progress(10);
+step('a cluster of three rolls back: the others are removed and know it, also the one that was away', async (t) => {
+  t.timeout(300_000);
+  const load = startLoad(cluster.api, 1, { label: 'load-three' });
+  await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
+  for (const id of ['n2', 'n3']) await cluster.join(id);
+  await load.progress(10);
+  await cluster.transfer('n2');
+  await cluster.kill('n3', 'SIGKILL');
+  const rolledBack = await cluster.run({ workflow: 'rollback', node: 'n1' }, 90_000);
+  t.log(...stepsOf(rolledBack));
+  t.regex(stepsOf(rolledBack).join(), /n2: it knows; n3: it is unreachable/);
+  await cluster.restart('n3');
+  await cluster.waitUntil(
+    (all) => all.get('n2')?.state === 'removed' && all.get('n3')?.state === 'removed',
+    'both to say that they are removed',
+  );
+  t.is(cluster.statuses().get('n1')?.state, 'standalone');
+  await load.progress(10);
 
-    await cluster.run({ workflow: 'migrate' });
-    const plan = await cluster.api.request('operation.plan', { workflow: 'join', node: 'n2' });
-    t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'warn');
-    await load.progress(10);
-    await load.stop();
-    await nothingLost(t, load);
-  },
-);
+  await cluster.run({ workflow: 'migrate' });
+  const plan = await cluster.api.request('operation.plan', { workflow: 'join', node: 'n2' });
+  t.is(plan.findings.find(({ check }) => check === 'candidate-id-unused')?.outcome, 'warn');
+  await load.progress(10);
+  await load.stop();
+  await nothingLost(t, load);
+});
 
-test.serial('routers that do not understand raft indexes are named, and left behind only when they are', async (t) => {
+step('routers that do not understand raft indexes are named, and left behind only when they are', async (t) => {
   t.timeout(300_000);
 
   await cluster.run({ workflow: 'rollback', node: 'n1' });
@@ -208,10 +206,7 @@ test.serial('routers that do not understand raft indexes are named, and left beh
   await old.close();
 });
 
-test.serial(
-  'a console that has heard all these migrations agrees with a fresh status, whichever controllers end',
-  (t) => {
-    t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
-    t.is(firstDisagreement(recorded), null);
-  },
-);
+step('a console that has heard all these migrations agrees with a fresh status, whichever controllers end', (t) => {
+  t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
+  t.is(firstDisagreement(recorded), null);
+});

@@ -10,6 +10,7 @@ import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type FinishedProcess, quorateMain, runQuorate, startProcess, startQuorate } from '../../support/process.js';
+import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -35,6 +36,25 @@ function json(finished: FinishedProcess): unknown {
   return JSON.parse(finished.stdout);
 }
 
+const startBlank = once(() => cluster.startBlank('n4'));
+
+/** Five changes, of which one is a deletion. */
+const makeChanges = once(async () => {
+  for (const name of ['erin', 'frank', 'grace'])
+    json(await run('model', 'create', 'identity', '--name', name, '--json'));
+  json(await run('model', 'update', 'identity', 'grace', '--tag', 'site=oslo', '--json'));
+  json(await run('model', 'delete', 'identity', 'grace', '--yes', '--json'));
+});
+
+const joinAbsent = once(() => run('members', 'join', 'n9', '--yes', '--json'));
+const takeSnapshot = once(async () => {
+  await makeChanges();
+  return json(await run('snapshot', 'create', '--node', 'n2', '--name', 'a.db', '--json')) as {
+    node: string;
+    path: string;
+  };
+});
+
 test.serial('status: a sentence, a table, exit code 0; JSON of the documented shape', async (t) => {
   const { code, stdout } = await run('status');
   t.is(code, 0, stdout);
@@ -46,7 +66,7 @@ test.serial('status: a sentence, a table, exit code 0; JSON of the documented sh
 });
 
 test.serial('members: who is in it, who leads, who waits to join', async (t) => {
-  await cluster.startBlank('n4');
+  await startBlank();
   const { stdout } = await run('members');
   t.regex(stdout, /Blank, may join: n4 {2}quorate members join n4/);
   const status = json(await run('status', '--json')) as {
@@ -75,6 +95,7 @@ test.serial('members: who is in it, who leads, who waits to join', async (t) => 
 });
 
 test.serial('a dry run shows checks and effect, and changes nothing', async (t) => {
+  await startBlank();
   const plan = operationPlanSchema.parse(json(await run('members', 'join', 'n4', '--dry-run', '--json')));
   t.true(plan.mayRun);
   t.deepEqual([plan.before.voters, plan.after.voters], [3, 4]);
@@ -85,19 +106,21 @@ test.serial('a dry run shows checks and effect, and changes nothing', async (t) 
 });
 
 test.serial('without a terminal and without --yes nothing is begun', async (t) => {
+  await startBlank();
   const { code, stderr } = await run('members', 'join', 'n4');
   t.is(code, 1);
   t.regex(stderr, /\(not-confirmed\)/);
 });
 
 test.serial('a check that fails is named, with exit code 1', async (t) => {
-  const { code, stderr } = await run('members', 'join', 'n9', '--yes', '--json');
+  const { code, stderr } = await joinAbsent();
   t.is(code, 1);
   t.like(JSON.parse(stderr), { error: { code: 'check-failed' } });
 });
 
 test.serial('join, transfer, remove: progress on stderr, the result on stdout, the record afterwards', async (t) => {
   t.timeout(120_000);
+  await startBlank();
   const joined = await run('members', 'join', 'n4', '--role', 'learner', '--yes');
   t.is(joined.code, 0, joined.stderr);
   t.regex(joined.stdout, /^✔ n4 is a learner in cluster \S+ \(QUORATE_CLUSTER\), operation /);
@@ -257,6 +280,7 @@ test.serial('routers', async (t) => {
 });
 
 test.serial('events: from the past without a gap to the present, each once', async (t) => {
+  await makeChanges();
   const past = await run('events', '--since', '0', '--no-follow', '--json');
   const events = past.stdout
     .trim()
@@ -285,6 +309,7 @@ test.serial('events: from the past without a gap to the present, each once', asy
 });
 
 test.serial('events of the past, as the controllers remember them', async (t) => {
+  await Promise.all([makeChanges(), joinAbsent()]);
   const past = await run('events', '--since', '1h', '--until', '0s', '--kind', 'election,operation', '--json');
   const types = past.stdout
     .trim()
@@ -297,14 +322,16 @@ test.serial('events of the past, as the controllers remember them', async (t) =>
 });
 
 test.serial('events ends with 130 on SIGINT', async (t) => {
+  await makeChanges();
   const following = await startQuorate(['events', '--since', '0'], { env: environment() });
-  await following.waitForLog('identity alice created');
+  await following.waitForLog('identity erin created');
   following.signal('SIGINT');
   t.is((await following.waitForExit()).code, 130);
   t.is(following.stderr(), '');
 });
 
 test.serial('events ends quietly when its reader has gone', async (t) => {
+  await makeChanges();
   const command = `"${process.execPath}" "${quorateMain}" events --since 0 --json | head -1; echo "code \${PIPESTATUS[0]}"`;
   const pipe = await startProcess('bash', ['-c', command], { env: environment() });
   await pipe.waitForLog('"namespace":"entityChange"');
@@ -322,22 +349,21 @@ test.serial('events ends quietly when its reader has gone', async (t) => {
 });
 
 test.serial('snapshot: written by a controller, verified here; damage is found', async (t) => {
-  const made = json(await run('snapshot', 'create', '--node', 'n2', '--name', 'a.db', '--json')) as {
-    node: string;
-    path: string;
-  };
+  const made = await takeSnapshot();
   t.is(made.node, 'n2');
   const inspected = await run('snapshot', 'inspect', made.path);
   t.is(inspected.code, 0, inspected.stderr);
   t.regex(inspected.stdout, /complete and undamaged[\s\S]*written .* by n2/);
   const damaged = path.join(temporaryDirectory('damaged'), 'a.db');
-  writeFileSync(damaged, readFileSync(made.path, 'latin1').replaceAll('alice', 'alicf'), 'latin1');
+  writeFileSync(damaged, readFileSync(made.path, 'latin1').replaceAll('frank', 'franz'), 'latin1');
   const refused = await run('snapshot', 'inspect', damaged);
   t.is(refused.code, 1, refused.stdout);
   t.regex(refused.stderr, /\(snapshot-invalid\)/);
 });
 
 test.serial('completion asks the running cluster, and says nothing where it is not there', async (t) => {
+  await takeSnapshot();
+  const { id } = await cluster.run({ workflow: 'transfer' });
   // Bounded as it is, a slow machine may have to be asked twice.
   const offers = (words: readonly string[], isThere: (names: readonly string[]) => boolean) =>
     eventually(
@@ -350,7 +376,7 @@ test.serial('completion asks the running cluster, and says nothing where it is n
     );
   await offers(['members', 'transfer', 'n'], (names) => names.includes('n2') && !names.includes('n4'));
   await offers(['members', 'remove', 'x'], (names) => names.length === 0);
-  await offers(['operations', 'show', ''], (names) => names.length > 2);
+  await offers(['operations', 'show', ''], (names) => names.includes(id));
   await offers(['operations', 'cancel', ''], (names) => names.length === 0);
   await offers(['restore', '--node', 'n2', ''], (names) => names.includes('a.db'));
   await offers(['restore', '--node', 'n1', 'a'], (names) => names.length === 0);

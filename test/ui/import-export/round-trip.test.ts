@@ -6,6 +6,7 @@ import type { ExportHead } from '../../../console/import-export/export-file.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type FinishedProcess, startQuorate } from '../../support/process.js';
+import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { openZitiFile } from './openziti-fixture.js';
@@ -25,6 +26,7 @@ test.before(async (t) => {
       'the feature gate to be raised',
     );
   await fill(one, 200);
+  writeFileSync(inDirectory('ziti.json'), JSON.stringify(openZitiFile));
 });
 
 async function fill(cluster: TestCluster, count: number): Promise<void> {
@@ -60,10 +62,18 @@ function json<T>({ code, stdout, stderr }: FinishedProcess): T {
 const entitiesHashOf = async (cluster: TestCluster, node = 'leader') =>
   (await cluster.api.request('model.hash', {}, { node })).entitiesSha256;
 
+const exportOne = once(async () =>
+  json<ExportHead>(await run(one, 'export', '--file', inDirectory('one.yaml'), '--json')),
+);
+const importIntoTwo = once(async () => {
+  await exportOne();
+  return run(two, 'import', inDirectory('one.yaml'), '--yes');
+});
+
 test.serial(
   'the export of one cluster, imported into an empty one, makes the same entities with the same hash',
   async (t) => {
-    const written = json<ExportHead>(await run(one, 'export', '--file', inDirectory('one.yaml'), '--json'));
+    const written = await exportOne();
     t.deepEqual(written.counts, { identity: 199, policy: 50, service: 200 });
     t.is(written.entitiesSha256, (await entitiesHashOf(one)) ?? '');
     const plan = json<{ create: unknown; leftOut: unknown[] }>(
@@ -72,7 +82,7 @@ test.serial(
     t.deepEqual(plan.create, written.counts);
     t.deepEqual(plan.leftOut, []);
     t.deepEqual(await two.modelOf('n1'), [], 'a dry run changes nothing');
-    const done = await run(two, 'import', inDirectory('one.yaml'), '--yes');
+    const done = await importIntoTwo();
     t.is(done.code, 0, done.stderr);
     t.regex(done.stdout, /✔ 449 imported.*, 0 already existed; position r\d+@1/);
     t.is(await entitiesHashOf(two), written.entitiesSha256);
@@ -84,6 +94,7 @@ test.serial(
 test.serial(
   'the export of what was imported is the same but for its head; JSON comes on standard output',
   async (t) => {
+    await importIntoTwo();
     const both = await Promise.all([one, two].map((cluster) => run(cluster, 'export')));
     const [first, second] = both.map((each) => json<ExportHead & { entities: unknown[] }>(each));
     t.deepEqual(second?.entities, first?.entities);
@@ -93,6 +104,7 @@ test.serial(
 );
 
 test.serial('a table for a spreadsheet is read back whole', async (t) => {
+  await importIntoTwo();
   t.is((await run(one, 'export', '--file', inDirectory('one.csv'))).code, 0);
   const plan = json<{ source: string; create: unknown; there: unknown; leftOut: unknown[]; notes: string[] }>(
     await run(two, 'import', inDirectory('one.csv'), '--dry-run', '--json'),
@@ -102,6 +114,7 @@ test.serial('a table for a spreadsheet is read back whole', async (t) => {
 });
 
 test.serial('run again it changes nothing; what was changed meanwhile is left out and not written over', async (t) => {
+  await importIntoTwo();
   const before = await entitiesHashOf(two);
   const again = await run(two, 'import', inDirectory('one.yaml'), '--yes');
   t.is(again.code, 0, again.stderr);
@@ -122,6 +135,7 @@ test.serial('run again it changes nothing; what was changed meanwhile is left ou
 });
 
 test.serial('an import into a standalone controller is killed, and goes on where it stopped', async (t) => {
+  await exportOne();
   const three = await startCluster({ standalone: true, name: 'three', natsUrl: one.natsUrl });
   await three.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
   const killed = await startQuorate(['import', inDirectory('one.yaml'), '--yes'], { env: environmentOf(three) });
@@ -143,6 +157,7 @@ test.serial('an import into a standalone controller is killed, and goes on where
 test.serial(
   'a file that is damaged, foreign or not there is refused before anything is asked; nobody confirmed: nothing is done',
   async (t) => {
+    await exportOne();
     const text = readFileSync(inDirectory('one.yaml'), 'utf8');
     const refused = async (name: string, content: string | null, ...more: readonly string[]) => {
       if (content !== null) writeFileSync(inDirectory(name), content);
@@ -158,7 +173,7 @@ test.serial(
     t.regex(await refused('foreign.json', '{"hello":1}', '--yes'), /is not an export of Quorate or OpenZiti/);
     t.regex(await refused('missing.json', null, '--yes'), /cannot be read/);
     const before = await two.modelOf('n1');
-    t.regex(await refused('ziti.json', JSON.stringify(openZitiFile)), /not-confirmed/);
+    t.regex(await refused('ziti.json', null), /not-confirmed/);
     t.deepEqual(await two.modelOf('n1'), before);
   },
 );

@@ -7,6 +7,7 @@ import { type Operation, type OperationView, operationSchema } from '../../../me
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
+import { once, scenario } from '../../support/shared-setup.js';
 import { findTool, startTerminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
@@ -14,8 +15,13 @@ import { bytesOf, copyOf, writeEntities } from './directories.js';
 const withTerminal = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
 let cluster: TestCluster;
-/** Directories of n1 and n2, as they were when they were killed. */
-let lost: Readonly<Record<'n1' | 'n2', string>>;
+const step = scenario();
+
+/** Kills n1 and n2, and returns a copy of the directory that n2 left. */
+const loseQuorum = once(async () => {
+  await Promise.all([cluster.kill('n1'), cluster.kill('n2')]);
+  return copyOf(cluster.node('n2').dataDirectory);
+});
 
 test.before(async () => {
   cluster = await startCluster();
@@ -74,49 +80,45 @@ test.serial('with a quorum there is nothing to recover', async (t) => {
   t.is(error.code, 'quorum-present');
 });
 
-test.serial(
-  'it shows what the survivor holds and what may be lost, and changes nothing before it is confirmed',
-  async (t) => {
-    t.timeout(240_000);
-    await Promise.all([cluster.kill('n1'), cluster.kill('n2')]);
-    lost = { n1: copyOf(cluster.node('n1').dataDirectory), n2: copyOf(cluster.node('n2').dataDirectory) };
-    await cluster.waitUntil((all) => all.get('n3')?.raft?.leader === null, 'n3 to hear no leader', 60_000);
-    const { code, told } = await recover('--dry-run');
-    t.is(code, 0);
-    t.like(told, { node: 'n3', recovered: false, missing: ['n1', 'n2'], position: null });
-    t.like(told.survivors[0], { node: 'n3', membership: 'voter' });
-    t.true(told.survivors[0].lastIndex > 10);
-    t.regex(told.mayBeLost[0], /only on n1 and n2 are lost/);
-    t.is((await recover('--yes')).error.code, 'not-confirmed');
-    t.is((await recover('--yes', '--i-understand', 'n1')).error.code, 'not-confirmed');
-    t.is((await recover()).error.code, 'not-confirmed');
-    t.is((await recover('n1', '--yes', '--i-understand', 'n1')).error.code, 'not-found');
-    t.is(cluster.statuses().get('n3')?.position?.timeline.epoch, 1);
+step('it shows what the survivor holds and what may be lost, and changes nothing before it is confirmed', async (t) => {
+  t.timeout(240_000);
+  await loseQuorum();
+  await cluster.waitUntil((all) => all.get('n3')?.raft?.leader === null, 'n3 to hear no leader', 60_000);
+  const { code, told } = await recover('--dry-run');
+  t.is(code, 0);
+  t.like(told, { node: 'n3', recovered: false, missing: ['n1', 'n2'], position: null });
+  t.like(told.survivors[0], { node: 'n3', membership: 'voter' });
+  t.true(told.survivors[0].lastIndex > 10);
+  t.regex(told.mayBeLost[0], /only on n1 and n2 are lost/);
+  t.is((await recover('--yes')).error.code, 'not-confirmed');
+  t.is((await recover('--yes', '--i-understand', 'n1')).error.code, 'not-confirmed');
+  t.is((await recover()).error.code, 'not-confirmed');
+  t.is((await recover('n1', '--yes', '--i-understand', 'n1')).error.code, 'not-found');
+  t.is(cluster.statuses().get('n3')?.position?.timeline.epoch, 1);
 
-    const done = await recover('--yes', '--i-understand', 'n3');
-    t.is(done.code, 0);
-    t.like(done.told, { node: 'n3', recovered: true, removed: ['n1', 'n2'] });
-    t.is(done.told.position.timeline.epoch, 1_001);
-    const [record] = (await cluster.api.request('operation.list', {})).operations;
-    assertRecord(t, record, { workflow: 'recover', node: 'n3' });
-    t.is(record?.state, 'done');
-    t.deepEqual(record?.before, { voters: 3, healthyVoters: 1, quorum: 2, failuresSurvived: 0 });
-    t.like(record?.findings.at(-1), { check: 'acknowledged-kept', outcome: 'warn' });
-    t.deepEqual(
-      record?.verifications.map(({ step, state }) => [step, state]),
-      [['leads-alone', 'done']],
-    );
-    const shown = await callQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
-    t.regex(shown.stdout, /Continue with n3 alone/);
-    // A recovery is not begun again, even after a failed verification.
-    const again = await t.throwsAsync(cluster.api.request('operation.resume', { id: record?.id ?? '' }));
-    t.like(again, { code: 'not-resumable' });
-    await writeEntities(cluster, 3, 'after');
-    t.is((await recover('--dry-run')).error.code, 'quorum-present');
-  },
-);
+  const done = await recover('--yes', '--i-understand', 'n3');
+  t.is(done.code, 0);
+  t.like(done.told, { node: 'n3', recovered: true, removed: ['n1', 'n2'] });
+  t.is(done.told.position.timeline.epoch, 1_001);
+  const [record] = (await cluster.api.request('operation.list', {})).operations;
+  assertRecord(t, record, { workflow: 'recover', node: 'n3' });
+  t.is(record?.state, 'done');
+  t.deepEqual(record?.before, { voters: 3, healthyVoters: 1, quorum: 2, failuresSurvived: 0 });
+  t.like(record?.findings.at(-1), { check: 'acknowledged-kept', outcome: 'warn' });
+  t.deepEqual(
+    record?.verifications.map(({ step, state }) => [step, state]),
+    [['leads-alone', 'done']],
+  );
+  const shown = await callQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  t.regex(shown.stdout, /Continue with n3 alone/);
+  // A recovery is not begun again, even after a failed verification.
+  const again = await t.throwsAsync(cluster.api.request('operation.resume', { id: record?.id ?? '' }));
+  t.like(again, { code: 'not-resumable' });
+  await writeEntities(cluster, 3, 'after');
+  t.is((await recover('--dry-run')).error.code, 'quorum-present');
+});
 
-test.serial(
+step(
   'on a directory: the same, without a cluster; and two timelines of one epoch raise the alarm on both sides',
   async (t) => {
     t.timeout(240_000);
@@ -181,7 +183,7 @@ test.serial(
   },
 );
 
-test.serial('a directory that was left behind, and one without a model, are refused with what to do', async (t) => {
+step('a directory that was left behind, and one without a model, are refused with what to do', async (t) => {
   t.timeout(120_000);
   await cluster.restart('n1');
   await cluster.waitUntil((all) => all.get('n1')?.state === 'removed', 'n1 to know that it is removed', 60_000);
@@ -193,7 +195,7 @@ test.serial('a directory that was left behind, and one without a model, are refu
 
 withTerminal('on a terminal the id is typed; anything else changes nothing', async (t) => {
   t.timeout(120_000);
-  const directory = copyOf(lost.n2);
+  const directory = copyOf(await loseQuorum());
   const start = () =>
     startTerminal([process.execPath, quorateMain, 'recover', '--data-dir', directory], { columns: 150 });
   const wrong = await start();

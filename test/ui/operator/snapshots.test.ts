@@ -8,6 +8,7 @@ import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -36,47 +37,44 @@ const quorate = async (...args: readonly string[]) => {
   };
 };
 
-test.serial(
-  'each member writes one while writes go on; it stands at exactly the position that it states',
-  async (t) => {
-    t.timeout(120_000);
-    let isWriting = true;
-    let written = 0;
-    const writing = (async () => {
-      for (; isWriting; written += 1)
-        await cluster.api.request('model.create', {
-          kind: 'service',
-          id: `s${written}`,
-          name: `s${written}`,
-          spec: {},
-        });
-    })();
-    await eventually(() => written > 20, { what: 'some writes' });
-    for (const node of ['n1', 'n2', 'n3']) {
-      const { code, told } = await quorate('snapshot', 'create', '--node', node, '--name', `${node}.snapshot`);
-      t.is(code, 0);
-      t.is(told.node, node);
-      // All changes up to the position are in it, and none after.
-      const { manifest } = inspectSnapshot(told.path);
-      t.deepEqual(manifest.meta.position, told.position);
-      const copy = join(temporaryDirectory('open'), 'model.db');
-      copyFileSync(told.path, copy);
-      const model = new SqliteModelStore(copy);
-      const upTo = (await cluster.changesOf('n1')).filter(
-        ({ position }) => position.index <= told.position.index,
-      ).length;
-      t.is(model.countsByKind()['service'], upTo);
-      t.is(manifest.countByKind['service'], upTo);
-      t.true(upTo > 0);
-      model.close();
-    }
-    isWriting = false;
-    await writing;
-    t.true(written > 20);
-  },
-);
+const step = scenario();
 
-test.serial(
+step('each member writes one while writes go on; it stands at exactly the position that it states', async (t) => {
+  t.timeout(120_000);
+  let isWriting = true;
+  let written = 0;
+  const writing = (async () => {
+    for (; isWriting; written += 1)
+      await cluster.api.request('model.create', {
+        kind: 'service',
+        id: `s${written}`,
+        name: `s${written}`,
+        spec: {},
+      });
+  })();
+  await eventually(() => written > 20, { what: 'some writes' });
+  for (const node of ['n1', 'n2', 'n3']) {
+    const { code, told } = await quorate('snapshot', 'create', '--node', node, '--name', `${node}.snapshot`);
+    t.is(code, 0);
+    t.is(told.node, node);
+    // All changes up to the position are in it, and none after.
+    const { manifest } = inspectSnapshot(told.path);
+    t.deepEqual(manifest.meta.position, told.position);
+    const copy = join(temporaryDirectory('open'), 'model.db');
+    copyFileSync(told.path, copy);
+    const model = new SqliteModelStore(copy);
+    const upTo = (await cluster.changesOf('n1')).filter(({ position }) => position.index <= told.position.index).length;
+    t.is(model.countsByKind()['service'], upTo);
+    t.is(manifest.countByKind['service'], upTo);
+    t.true(upTo > 0);
+    model.close();
+  }
+  isWriting = false;
+  await writing;
+  t.true(written > 20);
+});
+
+step(
   'they are listed on all controllers, with position, time, size and origin, and verified there by name',
   async (t) => {
     const { code, told } = await quorate('snapshot', 'list');
@@ -110,7 +108,7 @@ test.serial(
   },
 );
 
-test.serial('a damaged snapshot is reported as damaged: in the list, by verify there and here', async (t) => {
+step('a damaged snapshot is reported as damaged: in the list, by verify there and here', async (t) => {
   t.timeout(120_000);
   const folder = join(cluster.node('n3').dataDirectory, 'backups');
   const good = join(folder, 'n3.snapshot');
@@ -140,7 +138,7 @@ test.serial('a damaged snapshot is reported as damaged: in the list, by verify t
   t.is((await callQuorate(['snapshot', 'verify', good], patience)).code, 0);
 });
 
-test.serial('inspect tells all of it without a cluster', async (t) => {
+step('inspect tells all of it without a cluster', async (t) => {
   const { stdout, code } = await callQuorate(
     ['snapshot', 'inspect', join(cluster.node('n1').dataDirectory, 'backups', 'n1.snapshot')],
     patience,
@@ -184,6 +182,7 @@ test.serial('the schedule writes on each controller, into one shared folder, and
 });
 
 test.serial('every event says on which timeline its publisher stood', async (t) => {
+  await cluster.api.request('model.create', { kind: 'service', name: 'published' });
   await cluster.transfer();
   await eventually(
     () => events.some((event) => event.namespace === 'cluster' && event.eventType === 'leadership.gained'),
@@ -192,7 +191,7 @@ test.serial('every event says on which timeline its publisher stood', async (t) 
     },
   );
   const { id } = cluster.statuses().get('n1')?.position?.timeline ?? { id: '' };
-  t.true(events.length > 20);
+  t.true(events.some(({ namespace }) => namespace === 'entityChange'));
   for (const event of events) {
     const timeline = event.namespace === 'entityChange' ? event.position.timeline : event.timeline;
     if (timeline?.id !== id) t.fail(JSON.stringify(event));

@@ -1,0 +1,28 @@
+/** Lets tests share costly state, and still pass when one of them is run alone with `--match`. */
+import test, { type ExecutionContext } from 'ava';
+
+/** Returns a function that does the work at its first call, and gives every caller the same result. */
+export function once<Result>(work: () => Promise<Result>): () => Promise<Result> {
+  let result: Promise<Result> | undefined;
+  return () => {
+    result ??= work();
+    return result;
+  };
+}
+
+type Step = (t: ExecutionContext) => Promise<void> | void;
+
+/**
+ * Returns a function that declares the serial tests of a scenario, in which each continues from the state that the one before
+ * it left. A test first runs those earlier steps that were not selected.
+ */
+export function scenario(): (title: string, step: Step) => void {
+  const steps: Step[] = [];
+  let begun = 0;
+  return (title, step) => {
+    const end = steps.push(step);
+    test.serial(title, async (t) => {
+      while (begun < end) await steps[begun++]?.(t);
+    });
+  };
+}
