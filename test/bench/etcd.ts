@@ -18,6 +18,8 @@ export interface Etcd {
   get(key: string): Promise<void>;
   /** Process ids, by place. */
   readonly pids: readonly number[];
+  /** Addresses for clients, by place. */
+  readonly urls: readonly string[];
   /** A client of its own, which goes to the next member when one does not answer; `first` is the place of its first. */
   roamingClient(first: number): RoamingClient;
   /** Place of the member that leads; waits until all that run name the same one. */
@@ -89,6 +91,7 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
   session.on('error', () => undefined); // the requests on it fail, which says enough
   return {
     version: etcdserver,
+    urls: places.map(urlOf),
     put: (key, value) => put(session, key, value),
     get: (key) => call(session, 'Range', [[1, Buffer.from(key)]]),
     get pids() {
@@ -203,6 +206,25 @@ function call(
     stream.resume();
     stream.end(frame(fields));
   });
+}
+
+/** A stream of `etcdserverpb.Watch` for all keys. `heard` gets each answer, the first of which confirms the watch. */
+export function watchAll(url: string, heard: (answer: Buffer) => void): void {
+  const session = connect(url);
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': '/etcdserverpb.Watch/Watch',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  });
+  for (const each of [session, stream]) each.on('error', () => undefined); // the bench waits for the answers in vain
+  stream.on('data', heard);
+  // WatchRequest { WatchCreateRequest create_request = 1 { bytes key = 1; bytes range_end = 2; } }
+  const everything = frame([
+    [1, Buffer.from([0])],
+    [2, Buffer.from([0])],
+  ]).subarray(5);
+  stream.write(frame([[1, everything]]));
 }
 
 function frame(fields: readonly (readonly [number: number, bytes: Uint8Array])[]): Buffer {

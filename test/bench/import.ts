@@ -67,6 +67,9 @@ async function clusterOf(name: string): Promise<TestCluster> {
   return cluster;
 }
 
+const termOf = (cluster: TestCluster): number =>
+  Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
+
 /** Makes a process of Node say at its end how much memory it held at most. */
 const tellMemory = `data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))`;
 
@@ -74,6 +77,7 @@ const tellMemory = `data:text/javascript,process.on('exit',()=>console.error('pe
 async function timed(what: string, cluster: TestCluster, ...args: readonly string[]): Promise<Record<string, unknown>> {
   const pid = cluster.node(await cluster.leader()).process?.pid ?? 0;
   const before = costOf(pid);
+  const termBefore = termOf(cluster);
   const load = loadavg()[0]?.toFixed(1);
   const startedAt = performance.now();
   const { code, stdout, stderr } = await runQuorate(
@@ -84,7 +88,7 @@ async function timed(what: string, cluster: TestCluster, ...args: readonly strin
   const seconds = (performance.now() - startedAt) / 1000;
   const perSecond = Math.round(count / seconds);
   const peakMegabytes = Math.round(Number(/^peak (\d+)$/m.exec(stderr)?.[1]) / 1024);
-  results[what] = { seconds, perSecond, peakMegabytes, load };
+  results[what] = { seconds, perSecond, peakMegabytes, elections: termOf(cluster) - termBefore, load };
   say(
     `${what}: ${seconds.toFixed(1)} s in all, ${perSecond} entities a second, ${peakMegabytes} MiB at most; leader ${spentBetween(before, costOf(pid))}; load before ${load}`,
   );
@@ -124,7 +128,7 @@ async function main(): Promise<void> {
   const hashes = [exported['entitiesSha256'], again['entitiesSha256']];
   if (hashes[0] !== hashes[1]) throw new Error(`the exports differ: ${hashes.join(' and ')}`);
   say(`both exports have the hash ${String(hashes[0])}`);
-  if (given.json) process.stdout.write(`${JSON.stringify({ entities: count, ...results }, null, 2)}\n`);
 }
 
 await main();
+if (given.json) process.stdout.write(`${JSON.stringify({ entities: count, ...results }, null, 2)}\n`);

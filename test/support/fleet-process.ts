@@ -13,6 +13,9 @@ interface Watched {
   /** Count since the whole model was last fetched. */
   counted: Counted;
   last: Position | null;
+  /** When the router got its last change, and the longest time between two changes since the last mark. */
+  changedAt: number;
+  quietMs: number;
 }
 
 const routers: Watched[] = [];
@@ -31,14 +34,10 @@ setInterval(() => {
   checkedAt = now;
 }, stallCheckMs).unref();
 
-/** When the first router of this process received its last change, and the longest time between two changes. */
-let changedAt = performance.now();
-let quietMs = 0;
-
-function noteQuiet(): void {
+function noteQuiet(watched: Watched): void {
   const now = performance.now();
-  quietMs = Math.max(quietMs, now - changedAt);
-  changedAt = now;
+  watched.quietMs = Math.max(watched.quietMs, now - watched.changedAt);
+  watched.changedAt = now;
 }
 
 /** A clock that all processes of a machine share. */
@@ -46,7 +45,7 @@ const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 function onChange(watched: Watched, { type, entity, position, source }: RouterChange): void {
   const { last } = watched;
-  if (watched === routers[0]) noteQuiet();
+  if (source !== 'model') noteQuiet(watched);
   const isSameHistory = last?.timeline.id === position.timeline.id && last.indexType === position.indexType;
   if (isSameHistory && source !== 'model' && position.index <= last.index) disorder += 1;
   watched.last = position;
@@ -79,7 +78,8 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     ),
   );
   for (const client of begun) {
-    const watched: Watched = { client, counted: { count: 0, sum: 0, after: 0 }, last: null };
+    const counted = { count: 0, sum: 0, after: 0 };
+    const watched: Watched = { client, counted, last: null, changedAt: performance.now(), quietMs: 0 };
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
     if (settings.reports) client.onApply(() => {});
@@ -94,7 +94,7 @@ function report(): FleetReport {
   const usage = process.resourceUsage();
   return {
     stalledMs: Math.round(stalledMs),
-    quietMs: Math.round(quietMs),
+    quietMs: Math.round(Math.max(0, ...routers.map(({ quietMs }) => quietMs))),
     routers: routers.length,
     live: routers.filter(({ client }) => client.phase === 'live').length,
     connected: routers.filter(({ client }) => client.phase !== 'disconnected').length,
@@ -131,9 +131,11 @@ async function obey(order: FleetOrder): Promise<unknown> {
     case 'report':
       return report();
     case 'mark':
-      stalledMs = quietMs = 0;
-      changedAt = performance.now();
+      stalledMs = 0;
+      for (const watched of routers) Object.assign(watched, { changedAt: performance.now(), quietMs: 0 });
       return null;
+    case 'pauses':
+      return routers.map(({ quietMs }) => quietMs);
     case 'hashes':
       return modelHashes();
     case 'arrivals': {

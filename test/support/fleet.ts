@@ -17,6 +17,7 @@ export type FleetOrder =
   | { readonly order: 'start'; readonly settings: FleetSettings; readonly ids: readonly string[] }
   | { readonly order: 'report' }
   | { readonly order: 'mark' }
+  | { readonly order: 'pauses' }
   | { readonly order: 'hashes' }
   | { readonly order: 'arrivals'; readonly id: string; readonly forget: boolean }
   | { readonly order: 'end' };
@@ -50,7 +51,7 @@ export interface FleetReport {
    * that long.
    */
   readonly stalledMs: number;
-  /** The longest time since the last mark without a change, measured at one router of each process. */
+  /** The longest time since the last mark in which a router got no change. */
   readonly quietMs: number;
 }
 
@@ -80,6 +81,8 @@ export interface Fleet {
   report(): Promise<FleetReport>;
   /** Restarts the measurement of blocked and quiet times. */
   mark(): Promise<void>;
+  /** For each router, the longest time since the last mark in which it got no change. */
+  pauses(): Promise<readonly number[]>;
   /** Waits until every router has reached this index. Under load, some may still be fetching newer changes. */
   reaches(index: number, timeoutMs: number, timeline?: string): Promise<FleetReport>;
   /** The different hashes of the routers' models, without entities of the kind `router`; a single one if all are equal. */
@@ -139,6 +142,10 @@ class ForkedFleet implements Fleet {
 
   async mark(): Promise<void> {
     await Promise.all(this.#children.map((child) => child.ask({ order: 'mark' })));
+  }
+
+  async pauses(): Promise<readonly number[]> {
+    return (await Promise.all(this.#children.map((child) => child.ask<number[]>({ order: 'pauses' })))).flat();
   }
 
   reaches(index: number, timeoutMs: number, timeline?: string): Promise<FleetReport> {

@@ -1,0 +1,20 @@
+/** Runs many etcd watchers in one process, each on a connection of its own, and notes when each has parsed a value. */
+import { machineMs } from '../../support/fleet.js';
+import { watchAll } from '../etcd.js';
+
+const [count = '0', ...urls] = process.argv.slice(2);
+const watchers = Number(count);
+let times: number[] = [];
+
+/** Tells the bench once every watcher has got an answer. */
+function heard(answer: Buffer): void {
+  const start = answer.indexOf('{"kind"');
+  if (start >= 0) JSON.parse(answer.toString('utf8', start));
+  times.push(machineMs());
+  if (times.length < watchers) return;
+  process.send?.(times);
+  times = [];
+}
+
+for (let number = 0; number < watchers; number += 1) watchAll(urls[number % urls.length] ?? '', heard);
+process.on('disconnect', () => process.exit());
