@@ -4,6 +4,7 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import path from 'node:path';
+import { restartWithHeapOptions } from './heap-options.js';
 import { isSupported } from './runtime.js';
 import { userFolder } from './user-folders.js';
 
@@ -26,6 +27,7 @@ function keepCompiledCode(): void {
 }
 
 if (isSupported(process.versions.node)) {
+  if (process.argv[2] === 'node') restartWithHeapOptions();
   keepCompiledCode();
   const { main } = await import('./cli/index.js');
   await main(process.argv.slice(2));

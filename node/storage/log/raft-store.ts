@@ -37,6 +37,8 @@ export interface RaftStoreOptions {
 }
 
 const damagedListMax = 100;
+/** The log is appended to, and only a follower that lags makes the leader read far back. */
+const cacheKibibytes = 2_048;
 /** While the log is written, the write mark advances this often. A copy made within this time of the last write is missed. */
 const markEveryMs = 250;
 
@@ -92,7 +94,11 @@ export class SqliteRaftStore implements RaftStore {
 
   constructor(path: string, options: RaftStoreOptions = {}) {
     this.#path = path;
-    this.#database = openDatabase(path, raftSchema, { synchronous: 'FULL', layOutLog: options.layOutLog });
+    this.#database = openDatabase(path, raftSchema, {
+      synchronous: 'FULL',
+      cacheKibibytes,
+      layOutLog: options.layOutLog,
+    });
     this.#state = new StateRows(this.#database);
     this.#statements = prepare(this.#database);
     this.#inTransaction = this.#database.transaction((work: () => void) => work()).immediate;

@@ -25,10 +25,10 @@ import type { RecordRow } from '../model-swap/restored-model.js';
 import { modelSchema } from '../schema.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { SelfDurableModelStore } from '../types.js';
+import { cacheKibibytesFor } from './page-cache.js';
 import { RequestIndex } from './request-index.js';
 
-/** Cache for the pages of some 100,000 entities. */
-const modelOptions = { synchronous: 'NORMAL', cacheKibibytes: 64 << 10 } as const;
+const modelOptions = { synchronous: 'NORMAL' } as const;
 
 /** Rows gathered in one transaction of SQLite, unless `commit` ends it earlier. */
 const gatheredRowsMax = 2_000;
@@ -78,6 +78,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #working = false;
   /** Rows of the journal that the open transaction of SQLite has gathered. */
   #gathered = 0;
+  /** Size of the page cache on the open connection; 0 until it is set. */
+  #cacheKibibytes = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -286,6 +288,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
       if (this.#isMetaUnwritten) this.#statements.putMeta.run(JSON.stringify(this.#meta));
       this.#isMetaUnwritten = false;
       this.#statements.commit.run();
+      this.#sizeCache();
     } catch (error) {
       // Without a log, the changes would not be repeated in order, and their callers were told of the failure.
       if (this.#syncCommits) this.#rollBack();
@@ -336,6 +339,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     exchange();
     this.#database = openDatabase(this.#path, modelSchema, modelOptions);
     this.#statements = prepare(this.#database);
+    this.#cacheKibibytes = 0;
     this.#applySettings();
     this.#reload();
   }
@@ -355,6 +359,12 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#database.pragma(`synchronous = ${this.#syncCommits ? 'FULL' : modelOptions.synchronous}`);
   }
 
+  #sizeCache(): void {
+    const wanted = cacheKibibytesFor([...this.#counts.values()].reduce((sum, count) => sum + count, 0));
+    if (wanted !== this.#cacheKibibytes) this.#database.pragma(`cache_size = -${wanted}`);
+    this.#cacheKibibytes = wanted;
+  }
+
   #rollBack(): void {
     if (this.#database.inTransaction) this.#database.exec('ROLLBACK');
     this.#gathered = 0;
@@ -367,6 +377,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
       this.#database.exec('DROP TABLE IF EXISTS manifest');
       this.#meta = metaOf(this.#database);
       this.#counts = new Map(this.#statements.counts.all());
+      this.#sizeCache();
       this.#referring = new Set(this.#statements.referring.all());
       this.#requests = new RequestIndex(this.#statements.requests.iterate());
     });

@@ -1,0 +1,22 @@
+import { existsSync, readFileSync } from 'node:fs';
+import test from 'ava';
+import { heapOptions } from '../../../console/heap-options.js';
+import { startCluster } from '../../support/cluster.js';
+
+const gibibyte = 2 ** 30;
+
+test('the limit of the heap is only ever lowered, and what an operator has set stays', (t) => {
+  t.deepEqual(heapOptions('--cpu-prof', 4 * gibibyte), ['--max-semi-space-size=8', '--max-old-space-size=2000']);
+  t.deepEqual(heapOptions('', gibibyte), ['--max-semi-space-size=8']);
+  for (const given of ['--max-old-space-size=8000', '--max_semi_space_size 64', '--max-old-space-size-percentage=50'])
+    t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
+});
+
+const onLinux = existsSync('/proc/self/cmdline') ? test : test.skip;
+
+onLinux('a controller runs with these options under the process id with which it was started', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  t.regex(readFileSync(`/proc/${cluster.node('n1').process?.pid}/cmdline`, 'utf8'), /--max-semi-space-size=8\0/);
+  t.notRegex(cluster.node('n1').logs(), /Warning/);
+});
