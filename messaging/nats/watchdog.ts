@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
+import { slottedDelay } from '../time-slots.js';
 
 /** Time without an answer after which the connection is replaced. */
 const patienceMinMs = 1_000;
@@ -28,7 +29,7 @@ export async function watchOver(
     const tookMs = await roundTrip(connection, patienceMs);
     if (tookMs !== null) {
       slowestMs = Math.max(tookMs, slowestMs * remembered);
-      await pause(everyMs);
+      await pause(slottedDelay(everyMs, Date.now()));
       continue;
     }
     // Give the next connection twice the time: on a slow network, reconnecting again and again would do more harm than waiting.
@@ -39,17 +40,21 @@ export async function watchOver(
 }
 
 /** Duration of the round trip; null if no answer came in time. */
-async function roundTrip(connection: NatsConnection, patienceMs: () => number): Promise<number | null> {
-  let isOver = false;
-  const over = (): void => {
-    isOver = true;
-  };
-  // `rtt` fails while there is no connection; the library is then reconnecting.
-  const answer = connection.rtt().then(over, over);
-  let waitedMs = 0;
-  for (; !isOver && (waitedMs < patienceMinMs || waitedMs < patienceMs()); waitedMs += turnMs)
-    await Promise.race([answer, pause(turnMs)]);
-  return isOver ? waitedMs - turnMs : null;
+function roundTrip(connection: NatsConnection, patienceMs: () => number): Promise<number | null> {
+  return new Promise((resolve) => {
+    let waitedMs = 0;
+    const waiting = setInterval(() => {
+      waitedMs += turnMs;
+      if (waitedMs >= patienceMinMs && waitedMs >= patienceMs()) end(null);
+    }, turnMs).unref();
+    const end = (tookMs: number | null): void => {
+      clearInterval(waiting);
+      resolve(tookMs);
+    };
+    const answered = (): void => end(waitedMs);
+    // `rtt` fails while there is no connection; the library is then reconnecting.
+    connection.rtt().then(answered, answered);
+  });
 }
 
 /** The timer does not keep a finished program alive. */

@@ -13,6 +13,7 @@ import {
   type SyncRequest,
   syncReplySchema,
 } from '../schemas/router.js';
+import { slottedDelay } from '../time-slots.js';
 import type { ApplyHandler } from './applier.js';
 import { ChangeQueue } from './change-queue.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
@@ -437,7 +438,10 @@ class NatsRouterClient implements RouterClient {
     this.#dispatch({ input: 'sync-answered', request, outcome: reply ?? { what: 'failed' } });
   }
 
-  #startTimer(name: RouterTimer, delayMs: number): void {
+  #startTimer(name: RouterTimer, drawnMs: number): void {
+    // The regular heartbeats of a fleet arrive in groups, so that servers wake up once for each group.
+    const isSlotted = name === 'heartbeat' && drawnMs >= limits.slottedHeartbeatMinMs;
+    const delayMs = isSlotted ? slottedDelay(drawnMs, this.#clock.wallMs()) : drawnMs;
     this.#timers.get(name)?.();
     this.#timers.set(
       name,

@@ -77,6 +77,8 @@ export const routerLimits = {
   saveConfirmMs: 60_000,
   /** Copies of earlier timelines that are kept beside the saved model. */
   earlierCopiesMax: 5,
+  /** Shorter waits for a heartbeat are not rounded to a time slot, which would change them too much. */
+  slottedHeartbeatMinMs: 2_000,
   heartbeatMinMs: 50,
   heartbeatMaxMs: 60_000,
 } as const;

@@ -1,3 +1,5 @@
+import { slottedDelay } from '../../messaging/time-slots.js';
+
 /** The interface to time: a real clock in production, a virtual one in the simulator. */
 export interface Clock {
   /** Milliseconds since 1970: for people, and for stamps in commands. Never used to decide an order. */
@@ -6,7 +8,10 @@ export interface Clock {
   monotonicMs(): number;
   /** Calls once after the delay. Returns a function that cancels the call. */
   after(delayMs: number, call: () => void): () => void;
-  /** Calls at each interval. Calls missed while the process was busy are not repeated. */
+  /**
+   * Calls at each interval; the first call may come a little earlier or later, so that the calls of all timers share their
+   * moments. Calls missed while the process was busy are not repeated.
+   */
   every(intervalMs: number, call: () => void): () => void;
 }
 
@@ -18,8 +23,16 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer);
   },
   every(intervalMs, call) {
-    const timer = setInterval(call, intervalMs);
-    return () => clearInterval(timer);
+    const next = (): NodeJS.Timeout =>
+      setTimeout(
+        () => {
+          timer = next();
+          call();
+        },
+        slottedDelay(intervalMs, Date.now()),
+      );
+    let timer = next();
+    return () => clearTimeout(timer);
   },
 };
 

@@ -43,6 +43,7 @@ import type {
 } from './replica.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
 import { StalledWrites } from './stalled-writes.js';
+import { Ticker } from './ticker.js';
 import { defaultTiming, electionBackoffMsMax, type MemberTiming, proofEveryMs, syncTicksOf } from './timing.js';
 import type { Transport } from './transport/index.js';
 
@@ -120,7 +121,8 @@ export class Member implements Replica {
   #stopped = false;
   #lastLeader: NodeId | undefined;
   #heardLeader: HeardLeader | undefined;
-  #stopTicking: (() => void) | undefined;
+  #ticker: Ticker | undefined;
+  #stopCommitting: (() => void) | undefined;
   #stalledWrites: StalledWrites | undefined;
 
   constructor(options: MemberOptions) {
@@ -204,15 +206,13 @@ export class Member implements Replica {
   start(): void {
     const { transport, clock, timing = defaultTiming } = this.#options;
     transport.receive((message) => {
+      this.#ticker?.catchUp();
       if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
       this.#guard(() => this.core.step(message));
     });
-    const stopTicking = clock.every(timing.tickMs, () => this.#guard(() => this.#tick(timing.tickMs)));
-    const stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
-    this.#stopTicking = () => {
-      stopTicking();
-      stopCommitting();
-    };
+    const tick = (): void => this.#guard(() => this.#tick(timing.tickMs));
+    this.#ticker = new Ticker({ clock, timing, tick, quietTicks: () => this.core.quietTicks() });
+    this.#stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
     this.#stalledWrites = new StalledWrites({
       clock,
       tickMs: timing.tickMs,
@@ -235,7 +235,8 @@ export class Member implements Replica {
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    this.#stopTicking?.();
+    this.#ticker?.stop();
+    this.#stopCommitting?.();
     this.#stalledWrites?.stop();
     this.#fullDisk.stop();
     this.#syncWatch.stop();
@@ -359,6 +360,7 @@ export class Member implements Replica {
     const ready = this.core.ready();
     if (ready === undefined) {
       this.#inTurn = false;
+      this.#ticker?.review();
       this.#wake();
       return;
     }
@@ -575,6 +577,7 @@ export class Member implements Replica {
       this.#lastLeader = leadership.leader;
       this.counters.leaderChanges += 1;
     }
+    this.#stalledWrites?.setLeading(leadership.role === 'leader');
     this.#callers.leadershipChanged(leadership);
     this.#options.listener.leadership(leadership);
   }

@@ -34,7 +34,7 @@ const againLastMs = 60_000;
 
 export class StalledWrites {
   readonly #hooks: StalledWritesHooks;
-  readonly #stopLooking: () => void;
+  #stopLooking: (() => void) | undefined;
   #isTold = false;
   #isRenewed = false;
   #yields = 0;
@@ -42,11 +42,20 @@ export class StalledWrites {
 
   constructor(hooks: StalledWritesHooks) {
     this.#hooks = hooks;
-    this.#stopLooking = hooks.clock.every(lookEveryMs, () => this.#look());
+  }
+
+  setLeading(isLeading: boolean): void {
+    if (isLeading) this.#stopLooking ??= this.#hooks.clock.every(lookEveryMs, () => this.#look());
+    else {
+      this.stop();
+      this.#isRenewed = false;
+      this.#tell(false);
+    }
   }
 
   stop(): void {
-    this.#stopLooking();
+    this.#stopLooking?.();
+    this.#stopLooking = undefined;
   }
 
   #look(): void {

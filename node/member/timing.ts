@@ -6,9 +6,12 @@ export interface MemberTiming {
   readonly heartbeatTicks: number;
   /** An election starts after this many ticks without a leader, up to twice as many. */
   readonly electionTimeoutTicks: number;
+  /** The longest sleep between two ticks at which the core acts: see `ticker.ts`. Default 1. */
+  readonly sleepTicksMax?: number;
 }
 
-export const defaultTiming: MemberTiming = { tickMs: 10, heartbeatTicks: 5, electionTimeoutTicks: 20 };
+const defaultTickMs = 10;
+export const defaultTiming: MemberTiming = timingOf(200, 50);
 
 /** Syncs of up to 2 s are supported. A longer one must not extend timeouts further, because the disk may hang for good. */
 const syncMsMax = 2_500;
@@ -33,10 +36,9 @@ export function syncAllowanceMsOf({ timing }: Pick<RaftStatus, 'timing'>, tickMs
 
 /** Times in milliseconds as ticks, rounded up. */
 export function timingOf(electionTimeoutMs: number, heartbeatIntervalMs: number): MemberTiming {
-  const { tickMs } = defaultTiming;
-  return {
-    tickMs,
-    heartbeatTicks: Math.max(1, Math.ceil(heartbeatIntervalMs / tickMs)),
-    electionTimeoutTicks: Math.max(2, Math.ceil(electionTimeoutMs / tickMs)),
-  };
+  const heartbeatTicks = Math.max(1, Math.ceil(heartbeatIntervalMs / defaultTickMs));
+  const electionTimeoutTicks = Math.max(2, Math.ceil(electionTimeoutMs / defaultTickMs));
+  // Long enough for the next heartbeat to come first, and so short that one stall of the process begins no election.
+  const sleepTicksMax = Math.min(Math.ceil(1.4 * heartbeatTicks), Math.floor(electionTimeoutTicks / 2));
+  return { tickMs: defaultTickMs, heartbeatTicks, electionTimeoutTicks, sleepTicksMax };
 }

@@ -24,7 +24,14 @@ import {
 import { isWellFormed } from './messages.js';
 import { handlePropose, handleProposeReply, propose } from './proposals.js';
 import { confirmReads, flushReads, handleReadIndex, handleReadIndexReply, readIndex, readsDue } from './reads.js';
-import { handleAppendReply, handleHeartbeatReply, ownLogPersisted, replicate, tickReplication } from './replication.js';
+import {
+  handleAppendReply,
+  handleHeartbeatReply,
+  leaderQuietTicks,
+  ownLogPersisted,
+  replicate,
+  tickReplication,
+} from './replication.js';
 import { emptyOutbox, MemberState } from './state.js';
 import { statusOf } from './status.js';
 import { agreeOnTerm, type TermMessage } from './terms.js';
@@ -145,6 +152,11 @@ export class Raft implements RaftCore {
       for (const progress of lead.progress.values()) progress.recentlyActive = false;
     }
     tickReplication(s, lead);
+  }
+
+  quietTicks(): number {
+    const s = this.#state;
+    return Math.max(1, s.lead ? leaderQuietTicks(s, s.lead) : s.limits.electionTimeoutTicks - s.electionElapsed);
   }
 
   propose(data: readonly Uint8Array[], proposalId: string): ProposeResult {

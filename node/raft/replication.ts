@@ -245,6 +245,13 @@ export function tickReplication(s: MemberState, lead: LeaderState): void {
   if (isReadLate || lead.heartbeatElapsed >= s.limits.heartbeatTicks) broadcastHeartbeat(s, lead);
 }
 
+/** Ticks until {@link tickReplication} has something to do. */
+export function leaderQuietTicks(s: MemberState, lead: LeaderState): number {
+  if (s.log.commit < s.log.lastIndex || lead.quickest !== undefined) return 1;
+  for (const [id, progress] of lead.progress) if (id !== s.id && lacksCommit(s, progress)) return 1;
+  return s.limits.heartbeatTicks - lead.heartbeatElapsed;
+}
+
 /**
  * Begins a notice period. While appends follow each other closely, the next one tells the commit index sooner than a notice
  * would be applied, so only members with fewer than two appends in the last period get one.

@@ -549,6 +549,11 @@ export interface RaftCore {
   step(message: Message): void;
   /** Advances the clock of the core by one tick. */
   tick(): void;
+  /**
+   * Number of ticks, at least 1, until a heartbeat, commit notice or election may be due if no input arrives. Other timeouts may
+   * be noticed that much later.
+   */
+  quietTicks(): number;
   /** Appends (leader) or forwards (follower) entries with this data, all or none. `proposalId`: needed to forward. */
   propose(data: readonly Uint8Array[], proposalId: string): ProposeResult;
   /** Leader only. */

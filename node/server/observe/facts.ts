@@ -61,7 +61,7 @@ export interface Connectedness {
 }
 
 export interface RuntimeFacts {
-  /** Delay of a timer that was due every 100 ms, in seconds. */
+  /** Delay of a timer that was due every 250 ms, in seconds. */
   readonly loopDelay: Histogram;
   readonly loopBusySeconds: number;
   readonly cpuSeconds: number;

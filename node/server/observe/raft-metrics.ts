@@ -284,7 +284,7 @@ export const latencyMetrics: readonly Metric[] = [
     name: 'quorate_event_loop_delay_seconds',
     type: 'histogram',
     group: 'Latency',
-    help: 'Delay of a timer that is due every 100 ms; nothing was answered meanwhile',
+    help: 'Delay of a timer that is due every 250 ms; nothing was answered meanwhile',
     read: ({ runtime }) => runtime.loopDelay,
   },
 ];

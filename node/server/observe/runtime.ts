@@ -1,22 +1,27 @@
-/** Measures the resources of the process, and the delay of its event loop with a timer that is due every 100 ms. */
+/** Measures the resources of the process, and the delay of its event loop with a timer that is due every 250 ms. */
 import { readdirSync, statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { slottedDelay } from '../../../messaging/time-slots.js';
 import type { Clock } from '../../member/clock.js';
 import { Histogram } from '../../member/histogram.js';
 import type { RuntimeFacts } from './facts.js';
 
-const sampleEveryMs = 100;
+const sampleEveryMs = 250;
 
 export class RuntimeWatch {
   readonly #delay = new Histogram();
-  readonly #stop: () => void;
+  #stop: () => void = () => undefined;
 
   constructor(clock: Clock) {
-    let dueMs = clock.monotonicMs() + sampleEveryMs;
-    this.#stop = clock.every(sampleEveryMs, () => {
-      const now = clock.monotonicMs();
-      this.#delay.observe(Math.max(0, now - dueMs) / 1_000);
-      dueMs = now + sampleEveryMs;
+    this.#sampleLater(clock);
+  }
+
+  #sampleLater(clock: Clock): void {
+    const delayMs = slottedDelay(sampleEveryMs, clock.now());
+    const dueMs = clock.monotonicMs() + delayMs;
+    this.#stop = clock.after(delayMs, () => {
+      this.#delay.observe(Math.max(0, clock.monotonicMs() - dueMs) / 1_000);
+      this.#sampleLater(clock);
     });
   }
 

@@ -59,6 +59,8 @@ export class EventPublisher {
   publishedIndex = 0;
   /** Highest index whose event is known to have reached the NATS server. */
   #arrivedIndex = 0;
+  /** Set while the publisher listens: makes it subscribe and confirm again after an interval. */
+  #lookSoon: (() => void) | undefined;
 
   constructor(options: EventPublisherOptions) {
     this.#options = options;
@@ -80,6 +82,7 @@ export class EventPublisher {
       connection.subscribe(subjects.event('entityChange.>'), {
         max: 1,
         callback: (error, message) => {
+          this.#lookSoon?.();
           if (error !== null) return;
           const heard = heardSchema.safeParse(parseJson(message));
           if (heard.success && heard.data.event_src_id !== nodeId && isSameHistory(heard.data.position))
@@ -95,13 +98,19 @@ export class EventPublisher {
           this.heardPublished(lost.publishedIndex);
       },
     });
-    const stop = clock.every(hearEveryMs, () => {
+    let cancel: (() => void) | undefined;
+    const look = (): void => {
+      cancel = undefined;
       if (connection.isClosed() || connection.isDraining()) return;
       if (subscription.isClosed()) subscription = hearNext();
-      if (this.#arrivedIndex < this.publishedIndex) this.#confirm().catch(() => undefined);
-    });
+      if (this.#arrivedIndex < this.publishedIndex) this.#confirm().catch(() => this.#lookSoon?.());
+    };
+    this.#lookSoon = () => {
+      cancel ??= clock.after(hearEveryMs, look);
+    };
     return () => {
-      stop();
+      this.#lookSoon = undefined;
+      cancel?.();
       subscription.unsubscribe();
       losses.unsubscribe();
     };
@@ -173,6 +182,7 @@ export class EventPublisher {
       const { index } = row;
       if (index <= this.publishedIndex) continue;
       this.publishedIndex = index;
+      this.#lookSoon?.();
       this.#publish(changeEvent(row, position, this.#options.nodeId));
     }
   }

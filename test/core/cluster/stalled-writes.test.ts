@@ -47,6 +47,7 @@ function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0
     yieldTo: (id) => take(`yield to ${id}`),
     refuseWaiting: () => take('refuse'),
   });
+  watch.setLeading(true);
   for (; nowMs <= 3_000; nowMs += 100) look();
   watch.stop();
   return steps;

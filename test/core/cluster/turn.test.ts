@@ -3,6 +3,7 @@ import test from 'ava';
 import { Compaction, heldBytesMin } from '../../../node/member/disk/compaction.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
+import { defaultTiming } from '../../../node/member/timing.js';
 import type { PeerVerb, Transport } from '../../../node/member/transport/index.js';
 import { encodeCommand } from '../../../node/model/index.js';
 import { initialConfiguration, type Message, type NodeId } from '../../../node/raft/index.js';
@@ -95,6 +96,7 @@ class Cluster {
       clock,
       compaction,
       limits,
+      timing: { ...defaultTiming, sleepTicksMax: 1 },
       random: () => 0.5,
       snapshots: new SnapshotFetcher({ storage, transport, clock, onAbandoned: () => undefined }),
       scheduler: { turn: (call) => void this.#turns.push(call), afterSend: (call) => void this.#turns.unshift(call) },

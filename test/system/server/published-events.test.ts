@@ -24,7 +24,7 @@ test('a follower reads one event in each interval, and so knows how far events w
   const intervals: (() => void)[] = [];
   const clock = {
     ...systemClock,
-    every(_: number, call: () => void) {
+    after(_: number, call: () => void) {
       intervals.push(call);
       return () => undefined;
     },
@@ -44,7 +44,7 @@ test('a follower reads one event in each interval, and so knows how far events w
   const stop = follower.listen(() => true);
   await publish(1, 2, 3);
   t.is(follower.publishedIndex, 1);
-  for (const call of intervals) call();
+  for (const call of intervals.splice(0)) call();
   await publish(4, 5);
   t.is(follower.publishedIndex, 4);
   leader.cluster('leadership.lost', { publishedIndex: leader.publishedIndex });

@@ -1,0 +1,74 @@
+/**
+ * Advances the clock of the Raft core without waking the process for every tick. The ticker sleeps until the next tick at which
+ * the core may act, and makes up the ticks in between then, or earlier when a message arrives. A follower that hears its leader
+ * therefore needs no timer at all.
+ *
+ * Time beyond the planned sleep is not made up: a process that stood still has not read its messages, and must not take that for
+ * the silence of others.
+ */
+import type { Clock } from './clock.js';
+import type { MemberTiming } from './timing.js';
+
+export interface TickerHooks {
+  readonly clock: Clock;
+  readonly timing: Pick<MemberTiming, 'tickMs' | 'sleepTicksMax'>;
+  readonly tick: () => void;
+  /** Number of ticks until the core may act, if no input arrives; at least 1. */
+  readonly quietTicks: () => number;
+}
+
+export class Ticker {
+  readonly #hooks: TickerHooks;
+  readonly #sleepTicksMax: number;
+  /** The time of the last tick that was made. */
+  #tickedAtMs: number;
+  /** Length of the present sleep, from that tick on; 0 if the ticker does not sleep. */
+  #sleepTicks = 0;
+  #cancel: () => void = () => undefined;
+  #stopped = false;
+
+  constructor(hooks: TickerHooks) {
+    this.#hooks = hooks;
+    this.#sleepTicksMax = hooks.timing.sleepTicksMax ?? 1;
+    this.#tickedAtMs = hooks.clock.monotonicMs();
+    if (this.#sleepTicksMax > 1) this.#sleep();
+    else this.#cancel = hooks.clock.every(hooks.timing.tickMs, hooks.tick);
+  }
+
+  /** Call this before a message is handled, so that the core counts the time before the message as before it. */
+  catchUp(): void {
+    if (this.#sleepTicks <= 1) return;
+    const { clock, timing } = this.#hooks;
+    const due = Math.floor((clock.monotonicMs() - this.#tickedAtMs) / timing.tickMs);
+    if (due > 0) this.#advance(Math.min(due, this.#sleepTicks));
+  }
+
+  /** Call this after input was handled, because that may have brought the core's next deadline forward. */
+  review(): void {
+    if (this.#sleepTicks > 1 && this.#hooks.quietTicks() < this.#sleepTicks) this.#sleep();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#sleepTicks = 0;
+    this.#cancel();
+  }
+
+  #advance(ticks: number): void {
+    const { clock, timing, tick } = this.#hooks;
+    const nowMs = clock.monotonicMs();
+    this.#tickedAtMs += ticks * timing.tickMs;
+    if (nowMs - this.#tickedAtMs >= timing.tickMs) this.#tickedAtMs = nowMs;
+    for (let made = 0; made < ticks && !this.#stopped; made += 1) tick();
+    if (!this.#stopped) this.#sleep();
+  }
+
+  #sleep(): void {
+    const { clock, timing, quietTicks } = this.#hooks;
+    this.#cancel();
+    const ticks = Math.min(this.#sleepTicksMax, quietTicks());
+    const delayMs = this.#tickedAtMs + ticks * timing.tickMs - clock.monotonicMs();
+    this.#sleepTicks = ticks;
+    this.#cancel = clock.after(Math.max(0, Math.ceil(delayMs)), () => this.#advance(ticks));
+  }
+}

@@ -1,0 +1,79 @@
+/** When a member wakes up to tick, on a clock that the test moves. */
+import test from 'ava';
+import { slottedDelay } from '../../../messaging/time-slots.js';
+import { type Clock, systemClock } from '../../../node/member/clock.js';
+import { Ticker } from '../../../node/member/ticker.js';
+import { defaultTiming } from '../../../node/member/timing.js';
+
+function setting(quietTicks: number) {
+  const seen = { nowMs: 0, ticks: 0, wakeUps: 0, quietTicks };
+  let timer: { readonly atMs: number; readonly call: () => void } | undefined;
+  const clock: Clock = {
+    ...systemClock,
+    monotonicMs: () => seen.nowMs,
+    after: (delayMs, call) => {
+      timer = { atMs: seen.nowMs + delayMs, call };
+      return () => {
+        timer = undefined;
+      };
+    },
+  };
+  const tick = (): void => {
+    seen.ticks += 1;
+  };
+  const ticker = new Ticker({ clock, timing: defaultTiming, tick, quietTicks: () => seen.quietTicks });
+  /** `inStepsOfMs`: the process runs only this often. */
+  const pass = (durationMs: number, inStepsOfMs = 1): void => {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += inStepsOfMs) {
+      seen.nowMs += inStepsOfMs;
+      if (timer === undefined || timer.atMs > seen.nowMs) continue;
+      seen.wakeUps += 1;
+      timer.call();
+    }
+  };
+  return { seen, ticker, pass };
+}
+
+test('an idle leader wakes up once for each heartbeat, and makes every tick', (t) => {
+  const { seen, pass } = setting(5);
+  pass(1_000);
+  t.like(seen, { ticks: 100, wakeUps: 20 });
+});
+
+test('a follower that hears its leader makes every tick without a timer', (t) => {
+  const { seen, ticker, pass } = setting(15);
+  for (let heartbeat = 0; heartbeat < 20; heartbeat += 1) {
+    pass(heartbeat % 2 === 0 ? 47 : 53);
+    ticker.catchUp();
+  }
+  t.like(seen, { ticks: 100, wakeUps: 0 });
+});
+
+test('a stall of the process counts for less than half an election timeout, whether a timer or a message ends it', (t) => {
+  const [timed, told] = [setting(20), setting(20)];
+  timed.pass(5_000, 5_000);
+  told.seen.nowMs += 5_000;
+  for (let message = 0; message < 100; message += 1) told.ticker.catchUp();
+  t.deepEqual([timed.seen.ticks, told.seen.ticks], [7, 7]);
+});
+
+test('input that brings a deadline forward shortens the sleep, and a stopped ticker makes no tick', (t) => {
+  const { seen, ticker, pass } = setting(5);
+  pass(3);
+  seen.quietTicks = 1;
+  ticker.review();
+  pass(7);
+  t.is(seen.ticks, 1);
+  ticker.stop();
+  pass(100);
+  ticker.catchUp();
+  t.is(seen.ticks, 1);
+});
+
+test('timers that begin at different moments end on the same slots, also after a call that came early', (t) => {
+  const endOf = (delayMs: number, nowMs: number): number => nowMs + slottedDelay(delayMs, nowMs);
+  t.deepEqual(
+    [endOf(250, 1_003), endOf(250, 999), endOf(1_000, 1_120), endOf(100, 1_049)],
+    [1_250, 1_250, 2_000, 1_100],
+  );
+});
