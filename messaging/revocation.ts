@@ -1,5 +1,43 @@
-/**
- * Tag of a router's entity that holds the time when its key was revoked. `quorate auth` sets and removes it together with
- * `disabled`.
- */
+/** The tags of a router's entity in which `quorate auth` and the controllers record its keys. They hold no secret. */
+import type { Entity } from './schemas/model.js';
+
+/** The time when its key was revoked. It is set and removed together with `disabled`. */
 export const revokedTag = 'quorate.revoked';
+
+/** Set just before `quorate routers retire` deletes the entity, so that every controller forgets the router. */
+export const retiredTag = 'quorate.retired';
+
+/** In operator mode: the public key that the controllers signed last. */
+export const keyTag = 'quorate.key';
+
+/** Earlier keys, separated by spaces. NATS accepts them until `quorate auth push`, because controllers cannot revoke. */
+export const replacedKeysTag = 'quorate.key.replaced';
+
+/** The public key of the one token with which the router may enrol, a space, and the time when it expires. */
+export const tokenTag = 'quorate.token';
+
+export function replacedKeysOf({ tags }: Pick<Entity, 'tags'>): readonly string[] {
+  return (tags[replacedKeysTag] ?? '').split(' ').filter((key) => key !== '');
+}
+
+/** Every key that the controllers have signed for the router, and that may still be valid. */
+export function keysOfRouter(entity: Pick<Entity, 'tags'>): readonly string[] {
+  const current = entity.tags[keyTag];
+  return [...(current === undefined ? [] : [current]), ...replacedKeysOf(entity)];
+}
+
+export interface PendingToken {
+  readonly publicKey: string;
+  /** Milliseconds since 1970. */
+  readonly expiresAt: number;
+}
+
+export function formatTokenTag({ publicKey, expiresAt }: PendingToken): string {
+  return `${publicKey} ${new Date(expiresAt).toISOString()}`;
+}
+
+export function pendingTokenOf({ tags }: Pick<Entity, 'tags'>): PendingToken | null {
+  const [publicKey = '', time = ''] = (tags[tokenTag] ?? '').split(' ');
+  const expiresAt = Date.parse(time);
+  return Number.isNaN(expiresAt) ? null : { publicKey, expiresAt };
+}

@@ -27,7 +27,7 @@ const identitySchema = z.object({
 export type Identity = z.infer<typeof identitySchema>;
 
 const revocationSchema = z.object({
-  role: z.enum(managedRoles),
+  role: z.enum([...managedRoles, 'leaf']),
   name: identifierSchema,
   publicKey: keySchema,
   revokedAt: z.number(),
@@ -51,6 +51,8 @@ const trustSchema = z.object({
   accountJwt: z.string(),
   clusterPort: portSchema,
   leafPort: portSchema,
+  /** Only if `quorate auth` keeps a folder for each host: where it will be there. Null: where it is created. */
+  natsFolder: z.string().nullable().optional(),
 });
 export type Trust = z.infer<typeof trustSchema>;
 
@@ -62,8 +64,6 @@ const leafSchema = z.object({
   /** The keys of its links. Earlier ones stay valid while the leaf's new folder is on its way. */
   linkKey: keySchema,
   previousKeys: z.array(keySchema),
-  /** The key with which it hears revocations. */
-  systemKey: keySchema,
   createdAt: z.number(),
 });
 export type Leaf = z.infer<typeof leafSchema>;
@@ -80,6 +80,8 @@ export const deploymentSchema = z.object({
   identities: z.array(identitySchema),
   revoked: z.array(revocationSchema),
   enrolments: z.array(enrolmentSchema),
+  /** Only with static keys: see `changeAndReload`. */
+  probeKeys: z.array(keySchema).optional(),
   /** Only in operator mode. */
   trust: trustSchema.optional(),
   leaves: z.array(leafSchema).optional(),
@@ -99,7 +101,7 @@ export function inOperatorMode(deployment: Deployment, what: string): OperatorDe
   });
 }
 
-/** Only the newest revocations are kept, for information: a key without an identity cannot connect in any case. */
+/** Only the newest revocations are kept, for information. In operator mode, the account's JWT holds them all. */
 const revocationsMax = 10_000;
 const enrolmentsMax = 1_000;
 
@@ -139,30 +141,27 @@ export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'p
 export function withoutIdentity(deployment: Deployment, role: ManagedRole, name: string, now: number): Deployment {
   const identity = known(deployment, role, name);
   const revocation: Revocation = { role, name, publicKey: identity.publicKey, revokedAt: now };
-  return {
-    ...deployment,
-    identities: deployment.identities.filter((each) => each !== identity),
-    revoked: [...deployment.revoked, revocation].slice(-revocationsMax),
-  };
+  const identities = deployment.identities.filter((each) => each !== identity);
+  return withRevocation({ ...deployment, identities }, revocation);
 }
 
-/** With `keepOld`, the previous key stays valid until the next rotation without it. @throws QuorateError `not-found` */
-export function withKey(
-  deployment: Deployment,
-  role: ManagedRole,
-  name: string,
-  publicKey: string,
-  keepOld: boolean,
-): Deployment {
-  const identity = known(deployment, role, name);
-  const changed = { ...identity, publicKey, previousKey: keepOld ? identity.publicKey : null };
-  return { ...deployment, identities: deployment.identities.map((each) => (each === identity ? changed : each)) };
+export function withRevocation(deployment: Deployment, revocation: Revocation): Deployment {
+  if (deployment.revoked.some(({ publicKey }) => publicKey === revocation.publicKey)) return deployment;
+  return { ...deployment, revoked: [...deployment.revoked, revocation].slice(-revocationsMax) };
+}
+
+export function keysOf({ publicKey, previousKey }: Pick<Identity, 'publicKey' | 'previousKey'>): readonly string[] {
+  return previousKey === null ? [publicKey] : [publicKey, previousKey];
 }
 
 /** @throws QuorateError `not-found` */
-export function withoutOldKey(deployment: Deployment, role: ManagedRole, name: string): Deployment {
+export function withKeys(
+  deployment: Deployment,
+  { role, name }: { readonly role: ManagedRole; readonly name: string },
+  keys: Pick<Identity, 'publicKey' | 'previousKey'>,
+): Deployment {
   const identity = known(deployment, role, name);
-  const changed = { ...identity, previousKey: null };
+  const changed = { ...identity, ...keys };
   return { ...deployment, identities: deployment.identities.map((each) => (each === identity ? changed : each)) };
 }
 
@@ -206,8 +205,7 @@ export function principalsOf(
 ): readonly { readonly key: string; readonly principal: Principal }[] {
   const known = deployment.identities.flatMap((identity) => {
     const principal = principalOf(identity);
-    const keys = identity.previousKey === null ? [identity.publicKey] : [identity.publicKey, identity.previousKey];
-    return keys.map((key) => ({ key, principal }));
+    return keysOf(identity).map((key) => ({ key, principal }));
   });
   const enrolling = deployment.enrolments.map(({ router, publicKey }) => ({
     key: publicKey,

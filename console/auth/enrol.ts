@@ -1,14 +1,17 @@
 /** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
+import { makeDirectory } from '../../messaging/make-directory.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { toYaml } from '../presentation/serialize.js';
+import { obtainCreds } from './key-request.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -27,36 +30,72 @@ const acceptedPollMs = 100;
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const seedFile = join(directory, 'router.seed');
-  const authorityFile = join(directory, 'ca.pem');
-  const publicKey = keyIn(seedFile);
-  write(authorityFile, token.authority);
-  const own = {
-    servers: token.servers,
-    nkeySeedFile: seedFile,
-    tls: { caFile: authorityFile },
-    name: `quorate enrol ${token.router}`,
-  };
-  if ((await isTaken(own)) === false) {
-    if (token.expiresAt <= now)
-      throw new QuorateError('enrolment-refused', `the token expired at ${new Date(token.expiresAt).toISOString()}`);
-    await handIn(token, directory, authorityFile, publicKey);
-    await untilTaken(own);
-  }
+  makeDirectory(directory, 0o700);
+  const keyFile =
+    token.jwt === undefined
+      ? { nkeySeedFile: join(directory, 'router.seed') }
+      : { credsFile: join(directory, 'router.creds') };
+  refuseOtherRouter(token, keyFile.credsFile);
+  const tls = { caFile: join(directory, 'ca.pem') };
+  write(tls.caFile, token.authority);
+  const own = { servers: token.servers, tls, name: `quorate enrol ${token.router}` };
+  const publicKey =
+    keyFile.credsFile === undefined
+      ? await enrolSeed(token, { ...own, nkeySeedFile: keyFile.nkeySeedFile }, now)
+      : await enrolCreds(token, { ...own, credsFile: keyFile.credsFile }, now);
   const configFile = join(directory, 'quorate.yaml');
   write(
     configFile,
     toYaml({
       nats: token.servers,
       cluster: token.cluster,
-      nkeySeedFile: seedFile,
-      tls: { caFile: authorityFile },
+      ...keyFile,
+      tls,
       router: { id: token.router, dataDir: directory },
     }),
   );
   return { router: token.router, publicKey, configFile };
 }
+
+/** A mistyped directory must not take the key of the router that runs there. */
+function refuseOtherRouter(token: EnrolmentToken, credsFile: string | undefined): void {
+  const name =
+    credsFile !== undefined && existsSync(credsFile) ? userClaimsOf(readTextFile(credsFile))?.name : undefined;
+  if (name === undefined || name === token.router) return;
+  throw new QuorateError('already-exists', `${credsFile} holds the key of router ${name}, not of ${token.router}`, {
+    remedy: 'Give each router its own --data-dir.',
+  });
+}
+
+async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFile: string }, now: number) {
+  const publicKey = keyIn(own.nkeySeedFile);
+  if (await isTaken(own)) return publicKey;
+  const { byHand = false } = await handIn(
+    await withToken(token, own, `${own.nkeySeedFile}.token`, now),
+    token,
+    publicKey,
+  );
+  if (byHand && !(await isTaken(own)))
+    throw new QuorateError('operation-failed', 'the key is recorded, but the NATS servers do not have it yet', {
+      remedy: `${copyRemedy} Then run the same command again.`,
+    });
+  await untilTaken(own);
+  return publicKey;
+}
+
+async function enrolCreds(token: EnrolmentToken, own: Credentials & { credsFile: string }, now: number) {
+  const { credsFile } = own;
+  if (existsSync(credsFile) && (await isTaken(own))) return userClaimsOf(readTextFile(credsFile))?.sub ?? '';
+  const connection = await withToken(token, own, `${credsFile}.token`, now);
+  try {
+    return await obtainCreds({ cluster: token.cluster, router: token.router, connection, seed: token.seed, own });
+  } finally {
+    await connection.close();
+  }
+}
+
+const copyRemedy =
+  'Copy nats/accounts.conf from the folder of `quorate auth` to each NATS host and reload the servers, or set a command for that with `quorate auth set --reload-command`.';
 
 /** @throws QuorateError `invalid-config` if the file holds something else. */
 function keyIn(seedFile: string): string {
@@ -97,19 +136,14 @@ async function untilTaken(own: Credentials): Promise<void> {
   }
 }
 
-async function handIn(
-  token: EnrolmentToken,
-  directory: string,
-  authorityFile: string,
-  publicKey: string,
-): Promise<void> {
+async function handIn(connection: NatsConnection, token: EnrolmentToken, publicKey: string) {
   const subjects = subjectsOf(token.cluster);
-  const connection = await withToken(token, directory, authorityFile);
   try {
     const body = JSON.stringify({ v: protocolVersion, publicKey });
     const answer = await connection.request(subjects.enrolment(token.router), body, { timeout: requestMaxMs });
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
+    return reply;
   } catch (error) {
     const failure = asRequestError(error, 'the enrolment');
     if (failure.code !== 'no-responders') throw failure;
@@ -122,34 +156,29 @@ async function handIn(
   }
 }
 
-/** Writes the token's key to a file while connecting, because a connection reads seeds only from files. */
-async function withToken(token: EnrolmentToken, directory: string, caFile: string): Promise<NatsConnection> {
-  const file = join(directory, 'token.seed');
-  write(file, `${token.seed}\n`);
+/** Writes the token's key to `file` while connecting, because a connection reads seeds only from files. */
+async function withToken(token: EnrolmentToken, own: Credentials, file: string, now: number): Promise<NatsConnection> {
+  const { jwt, seed, expiresAt } = token;
+  if (expiresAt <= now)
+    throw new QuorateError('enrolment-refused', `the token expired at ${new Date(expiresAt).toISOString()}`);
+  write(file, jwt === undefined ? `${seed}\n` : formatCreds({ jwt, seed }));
   try {
     return await openConnection({
-      servers: token.servers,
-      nkeySeedFile: file,
-      tls: { caFile },
-      name: `quorate enrol ${token.router}`,
+      ...own,
+      nkeySeedFile: jwt === undefined ? file : undefined,
+      credsFile: jwt === undefined ? undefined : file,
       inbox: subjectsOf(token.cluster).inbox('enrolment', token.router),
     });
   } catch (error) {
     if (toQuorateError(error).code !== 'nats-refused') throw error;
+    if (jwt !== undefined)
+      throw new QuorateError('enrolment-refused', 'NATS refuses the token: it has expired', { cause: error });
     throw new QuorateError(
       'enrolment-refused',
-      'the token is no longer valid: it was used, has expired, or was replaced',
-      {
-        cause: error,
-      },
+      'NATS refuses the token: it was used, has expired, was replaced, or has not reached the servers',
+      { remedy: `If it is new: ${copyRemedy} Otherwise: \`quorate auth enrol router ${token.router}\`.`, cause: error },
     );
   } finally {
     rmSync(file, { force: true });
   }
-}
-
-function write(path: string, text: string): void {
-  const beside = `${path}.${process.pid}`;
-  writeFileSync(beside, text, { mode: 0o600, flush: true });
-  renameSync(beside, path);
 }

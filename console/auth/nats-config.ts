@@ -84,22 +84,32 @@ export function accountsConfiguration(deployment: Deployment): string {
     const { publish, subscribe } = permissionsOf(deployment.cluster, principal);
     return [
       `    # ${speakerOf(principal)} ${principal.name}`,
-      `    { nkey: ${key}, permissions: {`,
+      // As the link of a leaf node, a key would lend its permissions to everyone who can reach that leaf.
+      `    { nkey: ${key}, ${principal.role === 'router' ? '' : `${clientsOnly}, `}permissions: {`,
       `      publish: { allow: ${listOf(publish)} }`,
       `      subscribe: { allow: ${listOf(subscribe)} }`,
       '    } }',
     ].join('\n');
   });
+  const probes = (deployment.probeKeys ?? []).map(
+    (key) => `    { nkey: ${key}, permissions: { publish: { deny: [">"] }, subscribe: { deny: [">"] } } }`,
+  );
   return [
     '# Made by `quorate auth`, which overwrites it: do not change it.',
     `${JSON.stringify(`quorate-${deployment.cluster}`)}: {`,
     '  users: [',
     ...users,
+    ...(probes.length === 0
+      ? []
+      : ['    # Keys without permissions, which tested the last reloads. Their seeds are deleted.']),
+    ...probes,
     '  ]',
     '}',
     '',
   ].join('\n');
 }
+
+const clientsOnly = 'allowed_connection_types: ["STANDARD", "WEBSOCKET"]';
 
 function listOf(subjects: readonly string[]): string {
   return `[${subjects.map((subject) => JSON.stringify(subject)).join(', ')}]`;

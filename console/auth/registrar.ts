@@ -1,17 +1,18 @@
 /**
- * The registrar accepts enrolments: it replaces a router's one-time token by the key that the router made. It must run where the
+ * With static keys, the registrar accepts enrolments: it replaces a router's one-time token by the key that the router made. It must run where the
  * folder of `quorate auth` is, because nats-server's configuration is written there.
  */
 import { createApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
-import { type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import type { Msg } from '../../messaging/nats/connection.js';
 import { isPublicUserKey } from '../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../messaging/subjects.js';
-import { type Deployment, enrolled, registrarName, serversOf } from './deployment.js';
+import { accessTo, connectAs, registrar } from './access.js';
+import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled } from './model-mark.js';
-import { reload } from './reload.js';
+import { reload, reloadCommandRemedy, reloadsAll } from './reload.js';
 import type { AuthStore } from './store.js';
 
 export interface RegistrarOptions {
@@ -29,28 +30,13 @@ const tidyEveryMs = 60_000;
 /** Shortest time between two messages about refusals, because the holder of a token may send many requests. */
 const refusalSaidEveryMs = 1_000;
 
-export async function connectRegistrar(
-  store: AuthStore,
-  deployment: Deployment,
-  servers: readonly string[] = serversOf(deployment),
-  waitForServer = false,
-): Promise<NatsConnection> {
-  return openConnection({
-    servers,
-    name: `quorate ${deployment.cluster} ${registrarName}`,
-    nkeySeedFile: store.seedFile({ role: 'registrar', name: registrarName }),
-    tls: { caFile: store.authorityFile },
-    inbox: subjectsOf(deployment.cluster).inbox('registrar', registrarName),
-    waitForServer,
-  });
-}
-
 /** Runs until `signal` is aborted. @throws QuorateError if NATS cannot be reached. */
 export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   const { store, servers, signal, say } = options;
-  const deployment = store.read();
+  const access = accessTo(store, servers);
+  const { deployment } = access;
   const subjects = subjectsOf(deployment.cluster);
-  const connection = await connectRegistrar(store, deployment, servers, true);
+  const connection = await connectAs(access, registrar, true);
   const client = createApiClient({ connection, cluster: deployment.cluster, from: registrarName });
   const sayRefusal = atMostEvery(refusalSaidEveryMs, say);
   let waiting = 0;
@@ -66,7 +52,7 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
       const { publicKey } = requestIn(message);
       const changed = await store.change(Date.now(), (held) => enrolled(held, router, publicKey, Date.now()));
       // Answer before the servers reload, because they then close the connection of the used token.
-      answer(message, { v: protocolVersion, ok: true });
+      answer(message, { v: protocolVersion, ok: true, byHand: !reloadsAll(store, changed) });
       await connection.flush();
       const { sentence } = await reload(store, changed);
       say(`router ${router} is enrolled; ${sentence}`);
@@ -98,6 +84,10 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   const tidying = setInterval(() => void tidy(store, say), tidyEveryMs);
   await connection.flush();
   say(`takes enrolments for the cluster ${deployment.cluster}`);
+  if (!reloadsAll(store, deployment))
+    say(
+      `cannot reload every NATS server, so each enrolment waits until the accounts are copied. ${reloadCommandRemedy}`,
+    );
   await stopped;
   clearInterval(tidying);
   await last;

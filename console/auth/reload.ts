@@ -1,25 +1,80 @@
-/** Makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
+/** Static keys: makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createKeyPair } from '../../messaging/nats/nkeys.js';
 import { commandLineOf } from '../cli/commands/demo/processes.js';
+import { type Access, tryKey } from './access.js';
 import type { Deployment } from './deployment.js';
+import type { Applied, Reload, ServerEffect } from './effect.js';
 import { fileNames } from './nats-config.js';
 import type { AuthStore } from './store.js';
 
-export interface Reload {
-  readonly done: boolean;
-  /** The result, or the steps left to do by hand. */
-  readonly sentence: string;
+const commandMaxMs = 60_000;
+const effectMaxMs = 10_000;
+const effectPollMs = 50;
+
+/** Whether a reload reaches every server without somebody's help. */
+export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {
+  return reloadCommand !== null || (hosts.length === 1 && pidOf(join(store.natsFolder, fileNames.pid)) !== null);
 }
 
-const commandMaxMs = 60_000;
+export const reloadCommandRemedy =
+  'To have this done after each change, see `quorate auth set --help`. In operator mode nothing is copied: docs/security.md.';
+
+/**
+ * Changes the record, reloads the servers, and tests each. The seed of a revoked key is often not here, so the test uses a key
+ * without permissions that only the new accounts contain: a server that accepts it has loaded them.
+ */
+export async function changeAndReload(
+  access: Access,
+  make: (held: Deployment) => Deployment,
+  now: number,
+): Promise<Applied> {
+  const { store } = access;
+  const probe = createKeyPair();
+  const changed = await store.change(now, (held) => withProbe(make(held), probe.publicKey));
+  return await store.withTemporaryFile(probe.seed, async (nkeySeedFile) => {
+    const done = await reload(store, changed);
+    if (!done.done) return { reload: done, seen: null, servers: [] };
+    const isComplete = reloadsAll(store, changed);
+    const deadline = performance.now() + effectMaxMs;
+    for (;;) {
+      const servers = await Promise.all(
+        access.servers.map(async (server) => ({
+          server,
+          state: states[await tryKey(access, server, { nkeySeedFile })],
+        })),
+      );
+      const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
+      if (!has('outdated') && !has('away')) return { reload: done, seen: true, servers };
+      // A signal reaches only the server of this machine.
+      if (has('applied') && !(isComplete && has('outdated'))) return { reload: done, seen: null, servers };
+      // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
+      if (performance.now() > deadline) return { reload: done, seen: has('outdated') ? false : null, servers };
+      await sleep(effectPollMs);
+    }
+  });
+}
+
+const states = { accepted: 'applied', refused: 'outdated', away: 'away' } as const;
+
+/** The probes of the last changes stay, because other commands may still be testing them. */
+function withProbe(deployment: Deployment, publicKey: string): Deployment {
+  return { ...deployment, probeKeys: [...(deployment.probeKeys ?? []), publicKey].slice(-probesMax) };
+}
+const probesMax = 8;
 
 /** Runs the deployment's reload command, or sends SIGHUP to the nats-server on this machine, whose process id is in a file. */
-export async function reload(store: AuthStore, deployment: Deployment): Promise<Reload> {
+export async function reload(
+  store: AuthStore,
+  deployment: Deployment,
+  files: readonly string[] = [fileNames.accounts],
+): Promise<Reload> {
   if (deployment.reloadCommand !== null) return runCommand(deployment.reloadCommand, store);
-  const accounts = join(store.natsFolder, fileNames.accounts);
-  const byHand = `copy ${accounts} to each host of a NATS server, and there: nats-server --signal reload (or systemctl reload nats-server)`;
+  const changed = files.map((name) => join(store.natsFolder, name)).join(' and ');
+  const byHand = `copy ${changed} to each host of a NATS server, and there: nats-server --signal reload (or systemctl reload nats-server)`;
   const pid = pidOf(join(store.natsFolder, fileNames.pid));
   if (pid === null) return { done: false, sentence: `no nats-server runs from ${store.natsFolder}: ${byHand}` };
   try {

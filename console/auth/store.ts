@@ -3,6 +3,7 @@
  * servers. Files are replaced as a whole, by one process at a time.
  */
 
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -57,6 +58,11 @@ export class AuthStore {
     return join(this.directory, 'creds', `${role}-${name}.creds`);
   }
 
+  /** In operator mode, the JWT for a key that was made elsewhere. */
+  jwtFile({ role, name }: Pick<Identity, 'role' | 'name'>): string {
+    return join(this.directory, 'creds', `${role}-${name}.jwt`);
+  }
+
   exists(): boolean {
     return existsSync(this.#recordFile);
   }
@@ -109,12 +115,9 @@ export class AuthStore {
     return pair.publicKey;
   }
 
-  hasSeed(who: Pick<Identity, 'role' | 'name'>): boolean {
-    return existsSync(this.seedFile(who));
-  }
-
-  removeSeed(role: Identity['role'], name: string): void {
-    rmSync(this.seedFile({ role, name }), { force: true });
+  /** Deletes the seed of an identity, and its JWT. */
+  removeKey(who: Pick<Identity, 'role' | 'name'>): void {
+    for (const path of [this.seedFile(who), this.credsFile(who), this.jwtFile(who)]) rmSync(path, { force: true });
   }
 
   /** @throws QuorateError `invalid-config` if there is no record, or it cannot be read. */
@@ -170,6 +173,17 @@ export class AuthStore {
       writeSecretFile(path, text);
     } catch (error) {
       throw unwritable(path, error);
+    }
+  }
+
+  /** Connections read keys only from files. */
+  async withTemporaryFile<T>(text: string, work: (path: string) => Promise<T>): Promise<T> {
+    const path = join(this.directory, `probe-${randomUUID()}`);
+    this.write(path, `${text}\n`);
+    try {
+      return await work(path);
+    } finally {
+      rmSync(path, { force: true });
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * A one-time token contains everything that a router needs to reach the registrar, and a key for that purpose only. Anyone who
+ * A one-time token contains everything that a router needs to reach NATS, and a key for that purpose only. Anyone who
  * has the token can enrol in the router's place until it is used, so it must be handed over like a password.
  */
 import * as z from 'zod';
@@ -11,6 +11,8 @@ const tokenSchema = z.object({
   router: identifierSchema,
   servers: z.array(z.string().max(512)).min(1).max(32),
   seed: z.string().max(128),
+  /** Only in operator mode. */
+  jwt: z.string().max(4_096).optional(),
   /** Certificate of the authority, PEM. */
   authority: z.string().max(16_384),
   /** Milliseconds since 1970. */
@@ -19,16 +21,18 @@ const tokenSchema = z.object({
 export type EnrolmentToken = z.infer<typeof tokenSchema>;
 
 /** Identifies tokens, also for tools that search for leaked secrets. */
-const prefix = 'quorate-enrol-1.';
+const prefixes = { static: 'quorate-enrol-1.', operator: 'quorate-enrol-2.' } as const;
 
 export function encodeToken(token: EnrolmentToken): string {
+  const prefix = token.jwt === undefined ? prefixes.static : prefixes.operator;
   return prefix + Buffer.from(JSON.stringify(token)).toString('base64url');
 }
 
 /** @throws QuorateError `invalid-request` if the text is not a token. The error does not repeat the text. */
 export function decodeToken(text: string): EnrolmentToken {
   const given = text.trim();
-  const parsed = given.startsWith(prefix) ? tokenSchema.safeParse(parse(given.slice(prefix.length))) : undefined;
+  const prefix = Object.values(prefixes).find((each) => given.startsWith(each));
+  const parsed = prefix === undefined ? undefined : tokenSchema.safeParse(parse(given.slice(prefix.length)));
   if (parsed?.success === true) return parsed.data;
   throw new QuorateError('invalid-request', 'the enrolment token is not valid or not complete', {
     remedy: 'Give the complete token that `quorate auth enrol router NAME` printed.',

@@ -55,6 +55,14 @@ export function readSeed(path: string): string {
   });
 }
 
+/** Reads the seed of an account's signing key. @throws QuorateError `invalid-config` */
+export function readSigningSeed(path: string): string {
+  const remedy = 'Give the file signing/router.seed from the folder of `quorate auth`: one line that begins with SA.';
+  const seed = readTextFile(path, { what: 'the signing key', remedy }).trim();
+  if (seed.startsWith('SA') && publicKeyOf(seed) !== null) return seed;
+  throw new QuorateError('invalid-config', `there is no signing key in ${path}`, { remedy });
+}
+
 /** @throws QuorateError `invalid-config` where the file does not hold a JWT and a seed, each between its markers. */
 export function readCreds(path: string): string {
   const creds = parseCreds(readTextFile(path, { what: 'the credentials file' }));

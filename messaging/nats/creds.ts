@@ -1,5 +1,5 @@
 /** Creds files, as `nsc` writes them: the JWT of a user, and the seed of its key. Nothing here verifies a JWT; NATS does. */
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import * as z from 'zod';
 import { publicKeyOf } from './nkeys.js';
 
@@ -52,5 +52,8 @@ export function writeSecretFile(path: string, text: string): void {
   const beside = `${path}.${process.pid}`;
   rmSync(beside, { force: true });
   writeFileSync(beside, text, { mode: 0o600, flag: 'wx', flush: true });
+  // Under sudo, the file must stay readable for the service that owned it.
+  const before = process.getuid?.() === 0 ? statSync(path, { throwIfNoEntry: false }) : undefined;
+  if (before !== undefined && before.uid !== 0) chownSync(beside, before.uid, before.gid);
   renameSync(beside, path);
 }

@@ -50,7 +50,16 @@ const verbsOfControllers: readonly ApiVerb[] = ['status.get', 'model.hash'];
  * The registrar is `quorate auth`. It records the tokens and revocations of routers in the model, because controllers check
  * routers there too, and asks the controllers before it takes a key from one of them.
  */
-const verbsOfRegistrar: readonly ApiVerb[] = ['model.get', 'model.list', 'model.create', 'model.update', 'status.get'];
+const verbsOfRegistrar: readonly ApiVerb[] = [
+  'model.get',
+  'model.list',
+  'model.create',
+  'model.update',
+  'status.get',
+  'key.get',
+  'key.create',
+  'key.switch',
+];
 
 const allVerbs = Object.keys(apiVerbs) as readonly ApiVerb[];
 export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter((verb) => !apiVerbs[verb].changes);

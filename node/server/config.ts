@@ -37,6 +37,8 @@ export interface ControllerConfig {
   readonly nats: Omit<ConnectionOptions, 'name' | 'waitForServer'>;
   /** NATS servers through which routers reach this controller, without credentials. */
   readonly advertise: readonly string[];
+  /** In NATS's operator mode: the file with the seed that signs the keys of routers. Without it, nobody can enrol here. */
+  readonly routerSigningKeyFile?: string;
   /** Use NATS beyond this machine without authentication or TLS; the status then reports it. */
   readonly insecure?: boolean;
   /** Begin a new cluster if the data directory is empty and no cluster of this name is heard. */

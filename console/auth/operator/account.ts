@@ -1,6 +1,7 @@
 /** The JWT of the account in which a cluster runs: its signing keys with their permissions, and the revoked keys. */
 import { type Account, decode, encodeAccount, type SigningKey } from '@nats-io/jwt';
 import { type Speaker, templateOf } from '../../../messaging/nats/permissions.js';
+import { speakers } from './signing-keys.js';
 
 export interface AccountState {
   /** Seconds since 1970. Of two JWTs, the servers keep the later one. */
@@ -53,6 +54,37 @@ export function readAccount(jwt: string): AccountState & { readonly issuer: stri
     signingKeys: nats.signing_keys ?? [],
     revocations: nats.revocations ?? {},
   };
+}
+
+/** A revocation ends only the JWTs that were issued before its time. This time, in the year 9999, ends the key. */
+const forever = 253_402_300_799;
+/** Marks the key with which a push is tested. Its seed is deleted afterwards, so the next push drops it. */
+const probeMark = forever - 1;
+
+/** With more, the account's JWT no longer fits into a message of 1 MB. */
+export const revocationsMax = 10_000;
+
+/** The revocations of all these JWTs, and the new keys, so that no push takes back what another has revoked. */
+export function mergeRevocations(
+  accounts: readonly Pick<AccountState, 'revocations'>[],
+  keys: readonly string[],
+  probe?: string,
+): AccountState['revocations'] {
+  const merged = new Map<string, number>();
+  for (const { revocations } of accounts)
+    for (const [key, until] of Object.entries(revocations))
+      if (until !== probeMark) merged.set(key, Math.max(until, merged.get(key) ?? 0));
+  for (const key of keys) merged.set(key, forever);
+  if (probe !== undefined) merged.set(probe, probeMark);
+  return Object.fromEntries(merged);
+}
+
+/** The same signing keys, with the permissions of this version. */
+export function withPresentScopes(cluster: string, keys: AccountState['signingKeys']): AccountState['signingKeys'] {
+  return keys.map((each) => {
+    const speaker = typeof each === 'string' ? undefined : speakers.find((name) => name === each.role);
+    return typeof each === 'string' || speaker === undefined ? each : scopeOf(cluster, speaker, each.key);
+  });
 }
 
 export function accountName(cluster: string): string {

@@ -26,6 +26,8 @@ export interface NewOperatorDeployment {
   /** For connections between the NATS servers. */
   readonly clusterPort?: number | undefined;
   readonly leafPort?: number | undefined;
+  /** See `Trust`. */
+  readonly natsFolder?: string | null;
   readonly now: number;
 }
 
@@ -44,7 +46,7 @@ export async function createOperatorDeployment(
       remedy: `Choose other ports than ${port}, ${clusterPort} and ${leafPort}.`,
     });
   store.createAuthority(cluster, now);
-  const trust = { ...(await createTrust(store, cluster)), clusterPort, leafPort };
+  const trust = { ...(await createTrust(store, cluster)), clusterPort, leafPort, natsFolder: given.natsFolder };
   const empty: OperatorDeployment = {
     version: 2,
     cluster,
@@ -95,7 +97,7 @@ async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trus
   };
 }
 
-async function createSystemUser(store: AuthStore, { systemAccount }: Trust): Promise<void> {
+async function createSystemUser(store: AuthStore, { systemAccount }: Pick<Trust, 'systemAccount'>): Promise<void> {
   const { publicKey, seed } = createKeyPair();
   const user = { allowed_connection_types: [...clientConnections] };
   const signer = signingSeed(store, 'system');

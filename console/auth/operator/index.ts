@@ -4,6 +4,11 @@
  * Only a revocation does: it is a new JWT of the account, which is pushed to the servers over NATS (`push.ts`).
  */
 export { isOperatorMode } from '../deployment.js';
+export { readAccount } from './account.js';
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
-export { addIdentity, controllerFiles } from './identities.js';
+export { hostFolder, renewCertificates } from './host-folders.js';
+export { addIdentity, controllerFiles, issueCreds, signIdentity } from './identities.js';
+export { createLeaf, knownLeaf, leafFolder, leafOf, leavesWith, withLeaf } from './leaf.js';
+export { push } from './push.js';
+export { issueToken, revokeRouter, synchronise } from './routers.js';
 export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -45,7 +45,7 @@ export const resolverFolderName = 'resolver';
 const compareAccountsEvery = '2s';
 
 /** The JWT of a leaf's link lists the subjects of all its routers, and travels in one line of the protocol. */
-const controlLineBytesMax = 64 * 1024;
+export const controlLineBytesMax = 64 * 1024;
 
 /** `state` belongs into the state folder, unless such a file is there already: that one may hold newer revocations. */
 export function natsHostFiles(

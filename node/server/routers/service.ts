@@ -8,6 +8,7 @@ import { compiled } from '../../../messaging/compiled-schema.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import { retiredTag } from '../../../messaging/revocation.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
@@ -147,6 +148,11 @@ class NatsRouterService implements RouterService {
   changed(changes: readonly { readonly entity: Entity }[]): void {
     for (const { entity } of changes) {
       if (entity.kind !== 'router') continue;
+      if (retiredTag in entity.tags && this.#options.model.entity('router', entity.id) === undefined) {
+        if (this.#options.isLeader()) this.#publishTransitions();
+        this.#presence.forget(entity.id);
+        continue;
+      }
       const was = this.#presence.refusalOf(entity.id);
       const refusal = refusalByModel(entity.id, this.#options.model);
       // A router that is away, or speaks another version, gets the refusal with its next hello.
@@ -316,7 +322,7 @@ class NatsRouterService implements RouterService {
 
   #writeKnown(): void {
     const { known } = this.#options;
-    if (known === undefined || this.#presence.known === 0) return;
+    if (known === undefined || this.#presence.known + this.#written.count === 0) return;
     known.write(this.#presence.lastHeard(this.#now(), Date.now(), limits.knownWrittenMax));
     this.#written = { count: this.#presence.known, atMs: this.#now() };
   }

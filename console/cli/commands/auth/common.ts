@@ -1,26 +1,16 @@
 /** Settings and functions shared by the commands of `quorate auth`. */
 
 import * as z from 'zod';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { createApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { openConnection } from '../../../../messaging/nats/connection.js';
+import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import {
-  type Deployment,
-  type ManagedRole,
-  managedRoles,
-  nameSchemaOf,
-  registrarName,
-  serversOf,
-} from '../../../auth/deployment.js';
-import { connectRegistrar } from '../../../auth/registrar.js';
-import { type Reload, reload } from '../../../auth/reload.js';
+import { type Access, accessTo } from '../../../auth/access.js';
+import { isOperatorMode, type ManagedRole, managedRoles, nameSchemaOf, serversOf } from '../../../auth/deployment.js';
+import { type Applied, serversIn, testedSentence } from '../../../auth/effect.js';
 import { AuthStore } from '../../../auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
 import { choice, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
-import { argument, usageError } from '../command.js';
+import { argument, type ExitCode, usageError } from '../command.js';
 
 export const folderSetting = setting({
   flag: 'dir',
@@ -64,90 +54,53 @@ export function checkName(role: ManagedRole, name: string): void {
     throw usageError(`NAME: "${name}" ${checked.error.issues[0]?.message ?? 'is not valid'}`, 'Choose another name.');
 }
 
-export interface Applied {
-  readonly reload: Reload;
-  /** Whether a test connection confirmed the change; null: no server could be asked. */
-  readonly seen: boolean | null;
+export function accessOf(given: { directory: string; servers: readonly string[] | undefined }): Access {
+  return accessTo(openStore(given.directory), given.servers);
 }
 
-const effectMaxMs = 10_000;
-const effectPollMs = 50;
-const attemptMaxMs = 5_000;
-
-/** Reloads the configuration of the NATS servers, then tests whether the key in `seedFile` is accepted or refused as expected. */
-export async function apply(
-  store: AuthStore,
-  deployment: Deployment,
-  expected: {
-    readonly seedFile: string | null;
-    readonly accepted: boolean;
-    readonly servers: readonly string[] | undefined;
-  },
-): Promise<Applied> {
-  const done = await reload(store, deployment);
-  if (!done.done || expected.seedFile === null) return { reload: done, seen: null };
-  const deadline = performance.now() + effectMaxMs;
-  for (;;) {
-    const accepted = await mayConnect(store, expected.seedFile, expected.servers ?? serversOf(deployment));
-    if (accepted === expected.accepted) return { reload: done, seen: true };
-    // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
-    if (performance.now() > deadline) return { reload: done, seen: accepted === null ? null : false };
-    await new Promise((resolve) => setTimeout(resolve, effectPollMs));
-  }
+export interface Outcome {
+  /** True once every server was seen to have the change. */
+  readonly done: string;
+  /** True before that. */
+  readonly pending: string;
+  /** In operator mode, the command that tests the servers again. */
+  readonly again?: string;
 }
 
-/** Null: no server could be asked. */
-async function mayConnect(store: AuthStore, nkeySeedFile: string, servers: readonly string[]): Promise<boolean | null> {
-  try {
-    const connection = await openConnection({
-      servers,
-      nkeySeedFile,
-      name: 'quorate auth',
-      connectTimeoutMs: attemptMaxMs,
-      tls: { caFile: store.authorityFile },
-    });
-    await connection.close();
-    return true;
-  } catch (error) {
-    return toQuorateError(error).code === 'nats-refused' ? false : null;
-  }
+/** The first line has a tick only if every server was tested. */
+export function appliedLines(out: Output, access: Access, applied: Applied, outcome: Outcome): readonly string[] {
+  const tested = testedSentence(applied);
+  const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
+  if (applied.seen === true) return [done(out, outcome.done), how];
+  if (!isOperatorMode(access.deployment)) return [pending(out, outcome.pending), how];
+  const isLeafAway = serversIn(applied, 'away').some((server) => server.startsWith('leaf '));
+  const when = applied.reload.done
+    ? `A server that returns takes the change from the others within seconds${isLeafAway ? ', but a leaf node only from a push' : ''}.`
+    : 'The change is saved in the folder; --nats names other addresses.';
+  return [pending(out, outcome.pending), how, `  ${when}`, `  Then: ${outcome.again ?? 'quorate auth push'}`];
 }
 
-export function appliedSentence({ reload: { sentence }, seen }: Applied, effect: string): string {
-  if (seen === true) return `${sentence}: ${effect} (tested)`;
-  return sentence;
+/** With static keys, a change that waits to be copied is the normal case, and no failure. */
+export function exitCodeOf({ deployment }: Access, { seen }: Applied): ExitCode {
+  return seen === true || !isOperatorMode(deployment) ? 0 : 1;
 }
 
-/** @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before. */
-export function refuseWithoutEffect({ seen, reload: { sentence } }: Applied, what: string): void {
-  if (seen !== false) return;
-  throw new QuorateError('operation-failed', `${sentence}, but ${what}`, {
-    remedy: 'Read the log of nats-server; nats-server -t -c FILE tests its configuration.',
+/** Static keys. @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before. */
+export function refuseWithoutEffect({ deployment }: Access, applied: Applied, what: string): void {
+  if (applied.seen !== false || isOperatorMode(deployment)) return;
+  throw new QuorateError('operation-failed', `${applied.reload.sentence}, but ${what} (${testedSentence(applied)})`, {
+    remedy: 'Read the log of nats-server; nats-server -t -c FILE tests its configuration. Then: `quorate auth push`.',
   });
 }
 
-/** Runs `work` with a client that has the registrar's permissions. If the cluster cannot be reached, the error explains it. */
-export async function withController<T>(
-  store: AuthStore,
-  deployment: Deployment,
-  servers: readonly string[] | undefined,
-  work: (client: ApiClient) => Promise<T>,
-): Promise<T | QuorateError> {
-  try {
-    const connection = await connectRegistrar(store, deployment, servers);
-    try {
-      return await work(createApiClient({ connection, cluster: deployment.cluster, from: registrarName }));
-    } finally {
-      await connection.close();
-    }
-  } catch (error) {
-    return toQuorateError(error);
-  }
+/** Connection flags for a process that runs with the seed or creds in `keyFile`. */
+export function connectionFlags({ store, deployment }: Omit<Access, 'servers'>, keyFile: string): string {
+  const flag = isOperatorMode(deployment) ? '--creds-file' : '--nkey-seed-file';
+  return `--nats ${shellWord(serversOf(deployment).join(','))} --cluster ${deployment.cluster} ${flag} ${shellWord(keyFile)} --tls-ca ${shellWord(store.authorityFile)}`;
 }
 
-/** Connection flags for a process that runs with this identity. */
-export function connectionFlags(store: AuthStore, deployment: Deployment, seedFile: string): string {
-  return `--nats ${shellWord(serversOf(deployment).join(','))} --cluster ${deployment.cluster} --nkey-seed-file ${shellWord(seedFile)} --tls-ca ${shellWord(store.authorityFile)}`;
+export function pending(out: Output, sentence: string): string {
+  return `${out.style('warn', '▲')} ${sentence}`;
 }
 
 export function done(out: Output, sentence: string): string {

@@ -1,15 +1,19 @@
 /** `quorate auth enrol` and `quorate auth serve`: routers enrol with a key that they make themselves. */
 import { readFileSync } from 'node:fs';
+import * as z from 'zod';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
-import { serversOf, withEnrolment } from '../../../auth/deployment.js';
+import type { Access } from '../../../auth/access.js';
+import { isOperatorMode, serversOf, withEnrolment } from '../../../auth/deployment.js';
+import type { Reload } from '../../../auth/effect.js';
+import { nothingToApply, operatorMode } from '../../../auth/keys.js';
 import { runRegistrar } from '../../../auth/registrar.js';
-import { reload } from '../../../auth/reload.js';
-import { encodeToken } from '../../../auth/token.js';
+import { reload, reloadCommandRemedy, reloadsAll } from '../../../auth/reload.js';
+import { type EnrolmentToken, encodeToken } from '../../../auth/token.js';
 import { parentSetting, setting, yesSetting } from '../../config/common.js';
-import { choice, durationMs, formatDuration } from '../../config/setting.js';
-import { argument, defineCommand } from '../command.js';
+import { anyText, choice, durationMs, formatDuration, list } from '../../config/setting.js';
+import { argument, defineCommand, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
-import { folderSetting, nameArgument, openStore, reachSetting } from './common.js';
+import { accessOf, folderSetting, nameArgument, openStore, reachSetting } from './common.js';
 
 const validMinMs = 1_000;
 const validMaxMs = 7 * 24 * 3_600_000;
@@ -19,7 +23,7 @@ export const authEnrolCommand = defineCommand({
   path: ['auth', 'enrol'],
   summary: 'Create a token with which a router can enrol, once',
   description:
-    'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits its public half to `quorate auth serve`, which must be running where this folder is. A used or expired token is worthless; a second one for the same router replaces the first.',
+    'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits its public half. In operator mode the leader signs it; with static keys, `quorate auth serve` must be running where this folder is. A used or expired token is worthless; a second one for the same router replaces the first.',
   args: {
     role: argument({
       placeholder: 'router',
@@ -41,25 +45,32 @@ export const authEnrolCommand = defineCommand({
       defaultText: formatDuration(validDefaultMs),
       schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
     }),
+    routerServers: setting({
+      flag: 'router-nats',
+      placeholder: 'URL,...',
+      repeatable: true,
+      group: 'Options',
+      describe: 'NATS servers that the router is to use',
+      defaultText: 'its leaf node, else --nats',
+      schema: z.union([z.undefined(), list(anyText)]),
+    }),
     yes: yesSetting,
   },
   examples: [
     { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
   ],
   async run({ out }, given) {
-    const store = openStore(given.directory);
-    const pair = createKeyPair();
-    const now = Date.now();
-    const expiresAt = now + given.valid;
-    const deployment = await store.change(now, (held) =>
-      withEnrolment(held, { router: given.name, publicKey: pair.publicKey, expiresAt }, now),
-    );
-    const told = await reload(store, deployment);
+    const access = accessOf(given);
+    const { store, deployment } = access;
+    const expiresAt = Date.now() + given.valid;
+    const { key, told } = await out.during('Recording the token', createToken(access, given.name, expiresAt));
+    const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(given.name));
+    const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
     const token = encodeToken({
       cluster: deployment.cluster,
       router: given.name,
-      servers: [...(given.servers ?? serversOf(deployment))],
-      seed: pair.seed,
+      servers: [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))],
+      ...key,
       authority: readFileSync(store.authorityFile, 'utf8'),
       expiresAt,
     });
@@ -69,19 +80,39 @@ export const authEnrolCommand = defineCommand({
     }
     out.print(token);
     out.note(`Good once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+    if (!isOperatorMode(deployment) && !reloadsAll(store, deployment))
+      out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
     out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
   },
 });
 
+async function createToken(
+  access: Access,
+  router: string,
+  expiresAt: number,
+): Promise<{ readonly key: Pick<EnrolmentToken, 'seed' | 'jwt'>; readonly told: Reload }> {
+  if (isOperatorMode(access.deployment))
+    return { key: await (await operatorMode()).issueToken(access, router, expiresAt), told: nothingToApply.reload };
+  const { publicKey, seed } = createKeyPair();
+  const now = Date.now();
+  const changed = await access.store.change(now, (held) => withEnrolment(held, { router, publicKey, expiresAt }, now));
+  return { key: { seed }, told: await reload(access.store, changed) };
+}
+
 export const authServeCommand = defineCommand({
   path: ['auth', 'serve'],
-  summary: 'Accept the enrolments of routers',
+  summary: 'Accept the enrolments of routers, with static keys',
   description:
-    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. Only enrolment needs it.',
+    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. Only enrolment needs it, and in operator mode nothing does.',
   runsUntilStopped: true,
   settings: { directory: folderSetting, servers: reachSetting, exitWithParent: parentSetting },
   examples: [{ comment: 'While routers are set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
   async run(context, given) {
+    if (isOperatorMode(accessOf(given).deployment))
+      throw usageError(
+        'in operator mode, the controllers enrol routers',
+        'Just create a token: `quorate auth enrol router NAME`.',
+      );
     await runRegistrar({
       store: openStore(given.directory),
       servers: given.servers,

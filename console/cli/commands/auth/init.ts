@@ -1,29 +1,28 @@
 /**
- * `quorate auth init` and `quorate auth certificate`: create a deployment's identities and the configuration of its NATS servers.
+ * `quorate auth init`, `set` and `certificate`: create a deployment's identities and the configuration of its NATS servers.
  */
 
 import * as z from 'zod';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { keyPathOf } from '../../../auth/access.js';
 import { serverDays } from '../../../auth/certificate.js';
-import type { Deployment, ManagedRole } from '../../../auth/deployment.js';
-import { withIdentity } from '../../../auth/deployment.js';
+import { type Deployment, isOperatorMode, type ManagedRole } from '../../../auth/deployment.js';
+import { hostSchema } from '../../../auth/host.js';
+import { operatorMode, type Who, withNewSeed } from '../../../auth/keys.js';
 import { fileNames } from '../../../auth/nats-config.js';
 import { reload } from '../../../auth/reload.js';
-import type { AuthStore } from '../../../auth/store.js';
+import type { AuthStore, NewDeployment } from '../../../auth/store.js';
 import { connectionSettings, setting, yesSetting } from '../../config/common.js';
-import { anyText, integer, list, path, text } from '../../config/setting.js';
-import { defineCommand, defineGroup } from '../command.js';
-import { connectionFlags, done, folderSetting, openStore } from './common.js';
+import { anyText, choice, integer, list, onOff, path, text } from '../../config/setting.js';
+import type { Output } from '../../output/output.js';
+import { defineCommand, defineGroup, usageError } from '../command.js';
+import { connectionFlags, done, folderSetting, openStore, pending } from './common.js';
 
-const hostSchema = text(
-  z
-    .string()
-    .regex(
-      /^(?:[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?|[0-9A-Fa-f:]{2,45})$/,
-      'is not a host name or an address',
-    ),
-);
+const hostList = list(text(hostSchema));
+const reloadCommandText =
+  'Shell command to run after each change, which copies the files of nats/ to the hosts and reloads the servers';
 const defaultHost = '127.0.0.1';
 const defaultPort = 4222;
 
@@ -31,7 +30,7 @@ export const authGroup = defineGroup({
   path: ['auth'],
   summary: 'Manage who may connect to NATS, and what each may do there',
   description:
-    'Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. docs/security.md says how.',
+    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, no change of keys touches a NATS host. docs/security.md says how.",
   examples: [
     {
       comment: 'Begin',
@@ -45,10 +44,20 @@ export const authInitCommand = defineCommand({
   path: ['auth', 'init'],
   summary: 'Create the keys of a deployment, and the configuration of its NATS servers',
   description:
-    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and the folder nats/ with everything that the hosts of the NATS servers need. With several --nats-host, the servers form one NATS cluster, and all get the same folder. Nothing is overwritten.',
+    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and the folder nats/ with everything that the hosts of the NATS servers need. With several --nats-host, the servers form one NATS cluster, and all get the same folder. With --mode operator, each gets its own folder hosts/HOST, which never changes with the keys. Nothing is overwritten.',
   settings: {
     directory: folderSetting,
     cluster: connectionSettings.cluster,
+    mode: setting({
+      flag: 'mode',
+      placeholder: 'static|operator',
+      group: 'Options',
+      choices: [...keyModes],
+      describe:
+        "static: the keys are listed in the configuration of nats-server. operator: they are JWTs of NATS's operator mode",
+      defaultText: 'static',
+      schema: choice(keyModes).default('static'),
+    }),
     hosts: setting({
       flag: 'nats-host',
       placeholder: 'HOST,...',
@@ -56,7 +65,7 @@ export const authInitCommand = defineCommand({
       group: 'Options',
       describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
       defaultText: defaultHost,
-      schema: list(hostSchema).default([defaultHost]),
+      schema: hostList.default([defaultHost]),
     }),
     port: setting({
       flag: 'nats-port',
@@ -88,7 +97,7 @@ export const authInitCommand = defineCommand({
       flag: 'nats-folder',
       placeholder: 'DIR',
       group: 'Options',
-      describe: 'Where the folder nats/ will be on the hosts of the NATS servers',
+      describe: 'Where the folder nats/, or hosts/HOST, will be on the hosts of the NATS servers',
       defaultText: 'where it is created',
       schema: path.optional(),
     }),
@@ -96,8 +105,7 @@ export const authInitCommand = defineCommand({
       flag: 'reload-command',
       placeholder: 'COMMAND',
       group: 'Options',
-      describe:
-        'Shell command to run after each change, which copies nats/accounts.conf to the hosts and reloads the servers',
+      describe: reloadCommandText,
       defaultText: 'SIGHUP to the nats-server of this machine',
       schema: anyText.optional(),
     }),
@@ -109,28 +117,32 @@ export const authInitCommand = defineCommand({
       line: 'quorate auth init --cluster demo',
     },
     {
-      comment: 'Three, which your own script updates after each change',
+      comment: 'Three, in operator mode',
+      line: 'quorate auth init --mode operator --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
+    },
+    {
+      comment: 'Three with static keys, which your own script updates after each change',
       line: 'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
     },
   ],
   async run({ out }, given) {
     const store = openStore(given.directory);
-    const now = Date.now();
-    store.create({
+    if (given.mode === 'operator' && given.reloadCommand !== undefined) throw noReloadInOperatorMode();
+    const wanted = {
       cluster: given.cluster,
       hosts: given.hosts,
       port: given.port,
-      now,
+      now: Date.now(),
       reloadCommand: given.reloadCommand ?? null,
       natsFolder: given.natsFolder ?? null,
-    });
-    const deployment = await store.change(now, (empty) =>
-      [
-        ...given.controllers.map((name) => ({ role: 'controller' as const, name })),
-        ...given.operators.map((name) => ({ role: 'operator' as const, name, access: 'admin' as const })),
-      ].reduce((held, each) => added(store, held, each, now), empty),
-    );
-    const configuration = `${store.natsFolder}/${fileNames.server}`;
+    };
+    const [folder] = await create(store, given.mode, wanted, [
+      ...given.controllers.map((name) => ({ role: 'controller' as const, name })),
+      ...given.operators.map((name) => ({ role: 'operator' as const, name, access: 'admin' as const })),
+    ]);
+    const deployment = store.read();
+    const access = { store, deployment };
+    const configuration = `${folder}/${fileNames.server}`;
     const identities = deployment.identities.filter(({ role }) => role !== 'registrar');
     if (out.json) {
       out.printJson({
@@ -143,38 +155,95 @@ export const authInitCommand = defineCommand({
           name: each.name,
           access: each.access ?? null,
           publicKey: each.publicKey,
-          seedFile: store.seedFile(each),
+          seedFile: keyPathOf(access, each),
         })),
       });
       return;
     }
     const [controller, operator] = [given.controllers[0] ?? '', given.operators[0] ?? ''];
     const flagsOf = (role: ManagedRole, name: string): string =>
-      connectionFlags(store, deployment, store.seedFile({ role, name }));
+      connectionFlags(access, keyPathOf(access, { role, name }));
+    const isOperator = isOperatorMode(deployment);
+    const signing = isOperator
+      ? ` --router-signing-key-file ${shellWord(`${store.directory}/signing/router.seed`)}`
+      : '';
+    const hasHostFolders = isOperator && deployment.hosts.length > 1;
     out.print(
       [
         done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
         `  the NATS server   nats-server -c ${shellWord(configuration)}`,
-        `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}`,
+        ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
+        `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}${signing}`,
         `  an operator       quorate console --as ${operator} ${flagsOf('operator', operator)}`,
-        `  a router          quorate auth enrol router NAME`,
+        `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
         out.style('dim', `  Keep ${store.directory} where nobody else can read it: it gives full access.`),
       ].join('\n'),
     );
   },
 });
 
-/** @throws QuorateError `already-exists`, before any seed is written. */
-export function added(
+/** Returns the folders for the NATS hosts. */
+async function create(
   store: AuthStore,
-  held: Deployment,
-  who: { readonly role: ManagedRole; readonly name: string; readonly access?: 'admin' | 'read-only' },
-  now: number,
-): Deployment {
-  const placeholder = { ...who, publicKey: '', createdAt: now };
-  withIdentity(held, placeholder);
-  return withIdentity(held, { ...placeholder, publicKey: store.newSeed(who.role, who.name) });
+  mode: KeyMode,
+  wanted: NewDeployment,
+  identities: readonly Who[],
+): Promise<readonly string[]> {
+  const { now } = wanted;
+  if (mode === 'static') {
+    store.create(wanted);
+    await store.change(now, (empty) => identities.reduce((held, who) => withNewSeed(store, held, who, now), empty));
+    return [store.natsFolder];
+  }
+  const { addIdentity, createOperatorDeployment, renewCertificates } = await operatorMode();
+  await createOperatorDeployment(store, wanted);
+  for (const who of identities) await addIdentity(store, who, now);
+  return renewCertificates(store, now);
 }
+
+const noReloadInOperatorMode = () =>
+  usageError('in operator mode, no change of keys reloads a server', 'Leave out --reload-command.');
+
+export const authSetCommand = defineCommand({
+  path: ['auth', 'set'],
+  summary: 'Set the command that reloads the NATS servers, with static keys',
+  description:
+    'The command runs in the folder nats/, whose path is also in QUORATE_NATS_FOLDER. It is used from the next change on, also by a running `quorate auth serve`; `quorate auth push` tries it.',
+  settings: {
+    directory: folderSetting,
+    reloadCommand: setting({
+      flag: 'reload-command',
+      placeholder: 'COMMAND',
+      group: 'Options',
+      describe: reloadCommandText,
+      schema: anyText.optional(),
+    }),
+    signal: setting({
+      flag: 'reload-by-signal',
+      group: 'Options',
+      describe: 'Remove the command: send SIGHUP to the nats-server of this machine',
+      schema: onOff,
+    }),
+    yes: yesSetting,
+  },
+  examples: [
+    {
+      comment: 'Copy the accounts to three hosts after each change',
+      line: "quorate auth set --reload-command 'for host in nats1 nats2 nats3; do scp accounts.conf $host:/etc/nats/ && ssh $host systemctl reload nats-server || exit 1; done'",
+    },
+  ],
+  async run({ out }, given) {
+    if (given.signal === (given.reloadCommand !== undefined))
+      throw usageError('exactly one of --reload-command and --reload-by-signal is needed', 'Give one of them.');
+    const { reloadCommand } = await openStore(given.directory).change(Date.now(), (held) => {
+      if (isOperatorMode(held)) throw noReloadInOperatorMode();
+      return { ...held, reloadCommand: given.reloadCommand ?? null };
+    });
+    const now = reloadCommand === null ? 'the nats-server of this machine gets a signal' : 'the command runs';
+    if (out.json) out.printJson({ reloadCommand });
+    else out.print(`${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push`);
+  },
+});
 
 export const authCertificateCommand = defineCommand({
   path: ['auth', 'certificate'],
@@ -189,7 +258,7 @@ export const authCertificateCommand = defineCommand({
       group: 'Options',
       describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
       defaultText: 'as before',
-      schema: z.union([z.undefined(), list(hostSchema)]),
+      schema: z.union([z.undefined(), hostList]),
     }),
     yes: yesSetting,
   },
@@ -199,18 +268,43 @@ export const authCertificateCommand = defineCommand({
     const now = Date.now();
     const deployment = await store.change(now, (held) => {
       const changed = { ...held, hosts: given.hosts ?? held.hosts };
-      store.renewCertificate(changed, now);
+      if (!isOperatorMode(changed)) store.renewCertificate(changed, now);
       return changed;
     });
-    const told = await reload(store, deployment);
+    if (isOperatorMode(deployment)) return renewForEachHost(out, store, deployment, now);
+    const told = await reload(store, deployment, certificateFileNames);
     const certificate = `${store.natsFolder}/${fileNames.certificate}`;
-    if (out.json) out.printJson({ hosts: deployment.hosts, days: serverDays, certificate, reload: told });
-    else
-      out.print(
-        [
-          done(out, `${certificate} is valid for ${serverDays} days, for ${deployment.hosts.join(', ')}`),
-          `  ${told.done ? told.sentence : `${told.sentence}; ${fileNames.certificate} and ${fileNames.privateKey} go there too`}`,
-        ].join('\n'),
-      );
+    const { hosts, reloadCommand } = deployment;
+    if (out.json) return out.printJson({ hosts, days: serverDays, certificate, reload: told });
+    out.print(
+      [
+        done(out, `${certificate} is valid for ${serverDays} days, for ${hosts.join(', ')}`),
+        `  ${told.sentence}`,
+        ...(reloadCommand === null
+          ? []
+          : [`  unless it copies them, copy ${certificateFileNames.join(' and ')} too, and reload`]),
+      ].join('\n'),
+    );
   },
 });
+
+const certificateFileNames = [fileNames.certificate, fileNames.privateKey];
+
+async function renewForEachHost(
+  out: Output,
+  store: AuthStore,
+  { hosts, trust }: Deployment,
+  now: number,
+): Promise<void> {
+  const folders = (await operatorMode()).renewCertificates(store, now);
+  const isPlanned = trust?.natsFolder === undefined;
+  const sentence = [
+    ...(isPlanned ? ['run `quorate deploy plan` again, and install the new bundles, which hold new certificates'] : []),
+    ...(folders.length === 0
+      ? []
+      : [`copy ${certificateFileNames.join(' and ')} from each of these folders to its host, and reload its server`]),
+  ].join('; ');
+  const certificate = folders.length === 0 ? '' : `${folders[0]}/${fileNames.certificate}`;
+  if (out.json) out.printJson({ hosts, days: serverDays, certificate, folders, reload: { done: false, sentence } });
+  else out.print([pending(out, sentence), ...folders.map((folder) => `  ${folder}`)].join('\n'));
+}

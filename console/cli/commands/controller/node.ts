@@ -95,6 +95,16 @@ export const nodeCommand = defineCommand({
       defaultText: '--nats',
       schema: list(anyText).optional(),
     }),
+    routerSigningKeyFile: setting({
+      flag: 'router-signing-key-file',
+      env: 'QUORATE_ROUTER_SIGNING_KEY_FILE',
+      key: 'node.routerSigningKeyFile',
+      placeholder: 'FILE',
+      group: 'Options',
+      completes: 'file',
+      describe: "In NATS's operator mode: the key with which the leader enrols routers; the same on all controllers",
+      schema: path.optional(),
+    }),
     electionTimeout: setting({
       flag: 'election-timeout',
       env: 'QUORATE_ELECTION_TIMEOUT',
@@ -265,6 +275,7 @@ export const nodeCommand = defineCommand({
       throw new QuorateError('invalid-config', `a controller cannot use the WebSocket ${webSocket}`, {
         remedy: 'Give the nats:// or tls:// address of that server.',
       });
+    await checkSigningKey(given.routerSigningKeyFile, given.credsFile);
     await runDaemon(context, given, async ({ stop, logOutput, logFormat }) => {
       const { runController, timingOf } = await import('../../../../node/server/run.js');
       const nats = connectionOptions(given);
@@ -287,6 +298,7 @@ export const nodeCommand = defineCommand({
         name: given.name ?? given.id,
         dataDirectory: given.dataDirectory,
         nats,
+        routerSigningKeyFile: given.routerSigningKeyFile,
         insecure: given.insecure,
         requestsPerSecondMax: given.requestsPerSecond,
         protocol: spokenVersions(context.env),
@@ -310,3 +322,14 @@ export const nodeCommand = defineCommand({
     });
   },
 });
+
+/** Otherwise a wrong file would show only when this controller leads and a router enrols. @throws QuorateError `invalid-config` */
+async function checkSigningKey(file: string | undefined, credsFile: string | undefined): Promise<void> {
+  if (file === undefined) return;
+  if (credsFile === undefined)
+    throw new QuorateError('invalid-config', 'a signing key for routers is given without a creds file', {
+      remedy: 'Give --creds-file too, or leave out --router-signing-key-file: only operator mode uses it.',
+    });
+  const { readSigningSeed } = await import('../../../../messaging/nats/credential-files.js');
+  readSigningSeed(file);
+}

@@ -1,0 +1,89 @@
+/** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { subjectsOf } from '../../messaging/subjects.js';
+import { type Deployment, type Identity, isOperatorMode, registrarName, serversOf } from './deployment.js';
+import type { AuthStore } from './store.js';
+
+export interface Access {
+  readonly store: AuthStore;
+  /** As it was when the command began. */
+  readonly deployment: Deployment;
+  readonly servers: readonly string[];
+}
+
+export type KeyFile = Pick<ConnectionOptions, 'nkeySeedFile' | 'credsFile'>;
+
+/** A server that takes longer to accept a connection counts as away. */
+const connectMaxMs = 3_000;
+/** Long enough for an election. */
+const requestMaxMs = 5_000;
+
+/** `servers`: default, the hosts of the deployment. @throws QuorateError `invalid-config` */
+export function accessTo(store: AuthStore, servers: readonly string[] | undefined): Access {
+  const deployment = store.read();
+  return { store, deployment, servers: servers ?? serversOf(deployment) };
+}
+
+/** The file in the folder that holds the seed of an identity. */
+export function keyPathOf(
+  { store, deployment }: Omit<Access, 'servers'>,
+  who: Pick<Identity, 'role' | 'name'>,
+): string {
+  return isOperatorMode(deployment) ? store.credsFile(who) : store.seedFile(who);
+}
+
+export function keyFileOf(access: Omit<Access, 'servers'>, who: Pick<Identity, 'role' | 'name'>): KeyFile {
+  const path = keyPathOf(access, who);
+  return isOperatorMode(access.deployment) ? { credsFile: path } : { nkeySeedFile: path };
+}
+
+export function connectWith(access: Access, options: KeyFile & Partial<ConnectionOptions>): Promise<NatsConnection> {
+  return openConnection({
+    servers: access.servers,
+    name: `quorate ${access.deployment.cluster} ${registrarName}`,
+    tls: { caFile: access.store.authorityFile },
+    connectTimeoutMs: connectMaxMs,
+    ...options,
+  });
+}
+
+type Asker = Pick<Identity, 'role' | 'name'>;
+export const registrar: Asker = { role: 'registrar', name: registrarName };
+
+export function connectAs(access: Access, who: Asker, waitForServer = false): Promise<NatsConnection> {
+  const inbox = subjectsOf(access.deployment.cluster).inbox(who.role, who.name);
+  return connectWith(access, { ...keyFileOf(access, who), inbox, waitForServer });
+}
+
+/** Runs `work` with a client of the controllers. Returns the error instead of throwing it, because most callers go on without. */
+export async function withControllers<T>(
+  access: Access,
+  work: (client: ApiClient, connection: NatsConnection) => Promise<T>,
+  who = registrar,
+): Promise<T | QuorateError> {
+  const { cluster } = access.deployment;
+  try {
+    const connection = await connectAs(access, who);
+    try {
+      return await work(createApiClient({ connection, cluster, from: who.name, timeoutMs: requestMaxMs }), connection);
+    } finally {
+      await connection.close();
+    }
+  } catch (error) {
+    return toQuorateError(error);
+  }
+}
+
+export type Trial = 'accepted' | 'refused' | 'away';
+
+/** Whether one server accepts a key. */
+export async function tryKey(access: Access, server: string, key: KeyFile): Promise<Trial> {
+  try {
+    await (await connectWith(access, { ...key, servers: [server] })).close();
+    return 'accepted';
+  } catch (error) {
+    return toQuorateError(error).code === 'nats-refused' ? 'refused' : 'away';
+  }
+}

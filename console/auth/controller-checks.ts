@@ -1,0 +1,64 @@
+/** The checks before a controller loses the key with which it is connected. Pure. */
+import { fail, ok, warn } from '../../messaging/finding.js';
+import { judgeHealth } from '../../messaging/health/judge.js';
+import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/health/members.js';
+import { spareVoters } from '../../messaging/health/voters.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { plural } from '../../messaging/text/words.js';
+
+export interface KeyLoss {
+  readonly id: string;
+  readonly statuses: readonly NodeStatus[];
+  /** Why the controllers could not be asked; null if they were. */
+  readonly unreachable: string | null;
+  /** How to avoid the loss. */
+  readonly remedy: string;
+}
+
+export function keyLossFindings({ id, statuses, unreachable, remedy }: KeyLoss): readonly Finding[] {
+  if (statuses.length === 0) {
+    const sentence = `It is not known whether the cluster needs ${id}: ${unreachable ?? 'no controller answers'}.`;
+    return [warn('cluster-heard', sentence, 'Check `quorate status`; --nats names other addresses.')];
+  }
+  const own = statuses.find(({ node }) => node === id);
+  if (own?.state === 'standalone')
+    return [fail('quorum-remains', `${id} serves alone: without its key, the routers have no controller.`, remedy)];
+  const facts = factsOf(statuses);
+  const configuration = configurationOf(facts)?.configuration ?? null;
+  const membership = membershipIn(configuration, id);
+  if (configuration === null || membership === 'none')
+    return [ok('not-a-member', `${id} is not a member of the cluster.`)];
+  const isVoter = [...configuration.voters, ...configuration.votersOutgoing].includes(id);
+  if (!isVoter) return [warn('not-a-member', `${id} is a learner, and would be cut off.`, remedy)];
+  const stays = warn('not-a-member', `${id} is a voter: it would be cut off, and still count for the quorum.`, remedy);
+  const { ableVoters } = judgeHealth(facts);
+  // Without a leader, any member that answers may be needed to elect one.
+  const able =
+    ableVoters.length > 0 ? ableVoters : statuses.filter(({ state }) => state === 'member').map(({ node }) => node);
+  const spare = spareVoters(configuration, (voter) => voter !== id && able.includes(voter));
+  if (spare >= 0)
+    return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
+  return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, remedy)];
+}
+
+/**
+ * When a reload of static keys disconnects a client, nats-server 2.9 withdraws its subscriptions from the other servers, and does
+ * not announce them when the client returns.
+ */
+export function reloadFindings(id: string, serverVersion: string, servers: number, remedy: string): readonly Finding[] {
+  if (!serverVersion.startsWith('2.9.') || servers < 2) return [];
+  const sentence = `nats-server ${serverVersion} would keep ${id} cut off until that server restarts, even with the new key.`;
+  return [fail('server-version', sentence, remedy)];
+}
+
+function factsOf(statuses: readonly NodeStatus[]): ClusterFacts {
+  const now = Math.max(...statuses.map(({ at }) => at));
+  return {
+    now,
+    startedAt: null,
+    cluster: statuses[0]?.cluster ?? '',
+    connection: { up: true, since: now, lastHeardAt: now },
+    nodes: new Map(statuses.map((status) => [status.node, heard(status, now)])),
+  };
+}

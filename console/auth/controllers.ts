@@ -1,0 +1,68 @@
+/** Asks the controllers before `quorate auth` takes a key from one of them, and moves a controller to its new key. */
+import { existsSync } from 'node:fs';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import type { ApiParams, ApiResult } from '../../messaging/schemas/api.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { type Access, keyPathOf, registrar, withControllers } from './access.js';
+
+export interface ControllerFacts {
+  readonly statuses: readonly NodeStatus[];
+  /** Why the controllers could not be asked; null if they were. */
+  readonly unreachable: string | null;
+  readonly serverVersion: string;
+  /** What the controller says of its key. `older`: its version cannot say. Null: it does not answer. */
+  readonly key: ApiResult<'key.get'> | 'older' | null;
+}
+
+/** Controllers answer within a round trip; one that is silent for this long counts as absent. */
+const collectMs = 700;
+/** A switch hands leadership over, and renews three connections one after the other. */
+const switchMaxMs = 30_000;
+
+export async function askControllers(access: Access, id: string): Promise<ControllerFacts> {
+  const facts = await askAs(access, id, registrar);
+  // Servers with the accounts of an earlier release do not let the registrar ask for statuses.
+  const operator = access.deployment.identities.find(
+    (each) => each.role === 'operator' && existsSync(keyPathOf(access, each)),
+  );
+  const again = facts.statuses.length === 0 && operator !== undefined ? await askAs(access, id, operator) : facts;
+  return again.statuses.length === 0 ? facts : again;
+}
+
+async function askAs(access: Access, id: string, who: typeof registrar): Promise<ControllerFacts> {
+  const facts = await withControllers(
+    access,
+    async (client, connection): Promise<ControllerFacts> => {
+      const statuses = await client.collectStatus(collectMs);
+      const key = statuses.some(({ node }) => node === id)
+        ? await client
+            .request('key.get', {}, { node: id })
+            .catch((error: unknown) => (toQuorateError(error).code === 'unknown-verb' ? ('older' as const) : null))
+        : null;
+      return { statuses, unreachable: null, serverVersion: connection.info?.version ?? '', key };
+    },
+    who,
+  );
+  return facts instanceof QuorateError
+    ? { statuses: [], unreachable: facts.message, serverVersion: '', key: null }
+    : facts;
+}
+
+/** Has the controller create its next key, and returns the public half. */
+export async function createKeyOn(access: Access, id: string): Promise<string> {
+  const made = await withControllers(access, (client) => client.request('key.create', {}, { node: id }));
+  if (made instanceof QuorateError) throw made;
+  return made.publicKey;
+}
+
+/** Returns when all connections of the controller use this key. */
+export async function switchKeyOn(access: Access, id: string, key: ApiParams<'key.switch'>): Promise<void> {
+  const failure = await withControllers(access, (client) =>
+    client.request('key.switch', key, { node: id, timeoutMs: switchMaxMs }),
+  );
+  if (!(failure instanceof QuorateError)) return;
+  throw new QuorateError('operation-failed', `${id} did not switch to its new key: ${failure.message}`, {
+    remedy: `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${id}\`.`,
+    cause: failure,
+  });
+}

@@ -1,0 +1,146 @@
+/** Adds, replaces and revokes keys, with static keys and in operator mode. The checks for controllers come before: see the commands. */
+import { QuorateError } from '../../messaging/errors.js';
+import { createKeyPair } from '../../messaging/nats/nkeys.js';
+import { type Access, withControllers } from './access.js';
+import {
+  type Deployment,
+  type Identity,
+  inOperatorMode,
+  isOperatorMode,
+  keysOf,
+  known,
+  type ManagedRole,
+  withIdentity,
+  withKeys,
+  withoutIdentity,
+} from './deployment.js';
+import type { Applied } from './effect.js';
+import { type Marked, markRevoked } from './model-mark.js';
+import { changeAndReload } from './reload.js';
+import type { AuthStore } from './store.js';
+
+export interface Who extends Pick<Identity, 'name' | 'access'> {
+  readonly role: ManagedRole;
+}
+
+/** In operator mode, the servers accept a signed key without being told. */
+export const nothingToApply: Applied = {
+  reload: { done: true, sentence: 'nothing changes on the NATS servers' },
+  seen: null,
+  servers: [],
+};
+
+/** Loaded on demand, because the JWT library is not needed otherwise. */
+export const operatorMode = (): Promise<typeof import('./operator/index.js')> => import('./operator/index.js');
+
+/** Static keys. @throws QuorateError `already-exists`, before any seed is written. */
+export function withNewSeed(store: AuthStore, held: Deployment, who: Who, now: number): Deployment {
+  const placeholder = { ...who, publicKey: '', createdAt: now };
+  withIdentity(held, placeholder);
+  return withIdentity(held, { ...placeholder, publicKey: store.newSeed(who.role, who.name) });
+}
+
+/** `publicKey`: a key that was made elsewhere. @throws QuorateError `already-exists` */
+export async function addKey(access: Access, who: Who, publicKey: string | undefined, now: number): Promise<Applied> {
+  const { store, deployment } = access;
+  const withGiven = (held: Deployment, given: string): Deployment => {
+    const owner = held.identities.find((each) => keysOf(each).includes(given));
+    if (owner === undefined) return withIdentity(held, { ...who, publicKey: given, createdAt: now });
+    throw new QuorateError('already-exists', `this is the key of ${owner.role} ${owner.name}`, {
+      remedy: 'Give each identity its own key.',
+    });
+  };
+  if (!isOperatorMode(deployment))
+    return changeAndReload(
+      access,
+      (held) => (publicKey === undefined ? withNewSeed(store, held, who, now) : withGiven(held, publicKey)),
+      now,
+    );
+  const { addIdentity, signIdentity, readAccount } = await operatorMode();
+  if (publicKey === undefined) await addIdentity(store, who, now);
+  else if (publicKey in readAccount(deployment.trust.accountJwt).revocations)
+    throw new QuorateError('invalid-request', 'this key was revoked', { remedy: 'Create a new key.' });
+  else {
+    const jwt = await signIdentity(store, deployment, who, publicKey);
+    await store.change(now, (held) => withGiven(held, publicKey));
+    store.write(store.jwtFile(who), `${jwt}\n`);
+  }
+  return nothingToApply;
+}
+
+/** Changes the record, and ends the keys that the identity no longer has in it. */
+async function applyChange(access: Access, who: Who, make: (held: Deployment) => Deployment, now: number) {
+  if (!isOperatorMode(access.deployment)) return changeAndReload(access, make, now);
+  const keysIn = ({ identities }: Deployment): readonly string[] =>
+    identities.filter(({ role, name }) => role === who.role && name === who.name).flatMap(keysOf);
+  const { push, leavesWith } = await operatorMode();
+  const leaves = who.role === 'router' ? leavesWith(access.deployment, who.name).map(({ name }) => name) : [];
+  const change = (held: Deployment) => {
+    const deployment = make(held);
+    return { deployment, keys: keysIn(held).filter((key) => !keysIn(deployment).includes(key)) };
+  };
+  return push(access, { change, leaves }, now);
+}
+
+export interface Revoked extends Applied {
+  /** For a router: the result of disabling it in the model. */
+  readonly marked: Marked['outcome'] | QuorateError | null;
+}
+
+/** In operator mode it can be repeated, to test servers that were away. @throws QuorateError `not-found` */
+export async function revokeKeys(access: Access, who: Who, now: number): Promise<Revoked> {
+  const { role, name } = who;
+  const isOperator = isOperatorMode(access.deployment);
+  if (isOperator && role === 'router') return (await operatorMode()).revokeRouter(access, name, now);
+  const isRepeated = isOperator && wasRevoked(access.deployment, who);
+  const applied = await applyChange(
+    access,
+    who,
+    (held) => (isRepeated ? held : withoutIdentity(held, role, name, now)),
+    now,
+  );
+  access.store.removeKey(who);
+  // Whatever the servers did: the mark exists for those that still accept the key.
+  const marked = role === 'router' ? await withControllers(access, (client) => markRevoked(client, name, now)) : null;
+  return { ...applied, marked: marked === null || marked instanceof QuorateError ? marked : marked.outcome };
+}
+
+export function wasRevoked({ identities, revoked }: Deployment, who: Who): boolean {
+  const isIt = ({ role, name }: { role: string; name: string }): boolean => role === who.role && name === who.name;
+  return revoked.some(isIt) && !identities.some(isIt);
+}
+
+/**
+ * Gives the identity a new key, and keeps `kept` valid beside it. Any third key ends.
+ * @param publicKey a key that its owner has made; default: one is created here, and replaces the file in the folder.
+ */
+export async function addNextKey(
+  access: Access,
+  who: Who,
+  { kept, publicKey }: { readonly kept: string | null; readonly publicKey?: string },
+  now: number,
+): Promise<Applied> {
+  const { store, deployment } = access;
+  if (!isOperatorMode(deployment)) {
+    const pair = createKeyPair();
+    const make = (held: Deployment): Deployment => {
+      const changed = withKeys(held, who, { publicKey: pair.publicKey, previousKey: kept });
+      store.write(store.seedFile(who), `${pair.seed}\n`);
+      return changed;
+    };
+    return changeAndReload(access, make, now);
+  }
+  const before = known(deployment, who.role, who.name);
+  const next =
+    publicKey ?? (await (await operatorMode()).issueCreds(store, inOperatorMode(deployment, 'a JWT'), before));
+  const make = (held: Deployment): Deployment => withKeys(held, who, { publicKey: next, previousKey: kept });
+  if (keysOf(before).some((key) => key !== kept && key !== next)) return applyChange(access, who, make, now);
+  await store.change(now, make);
+  return nothingToApply;
+}
+
+export function dropOldKey(access: Access, who: Who, now: number): Promise<Applied> {
+  const make = (held: Deployment): Deployment =>
+    withKeys(held, who, { publicKey: known(held, who.role, who.name).publicKey, previousKey: null });
+  return applyChange(access, who, make, now);
+}

@@ -1,0 +1,140 @@
+/** The keys of routers in operator mode. The controllers sign them, so the model knows them and this folder does not. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
+import {
+  formatTokenTag,
+  keysOfRouter,
+  keyTag,
+  replacedKeysOf,
+  replacedKeysTag,
+  tokenTag,
+} from '../../../messaging/revocation.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import { type Access, withControllers } from '../access.js';
+import { type Deployment, identityOf, inOperatorMode, keysOf, withoutIdentity, withRevocation } from '../deployment.js';
+import type { Applied } from '../effect.js';
+import { allOfKind, type Marked, markRevoked, routerEntity } from '../model-mark.js';
+import { readAccount } from './account.js';
+import { leavesWith } from './leaf.js';
+import { connectedKeys, push } from './push.js';
+import { signingSeed } from './signing-keys.js';
+
+/**
+ * Creates a token, and records it in the router's entity, where it replaces an earlier one.
+ * @throws QuorateError `already-exists` if the router has a valid key, or the error of reaching the leader.
+ */
+export async function issueToken(
+  access: Access,
+  router: string,
+  expiresAt: number,
+): Promise<{ readonly seed: string; readonly jwt: string }> {
+  const { trust } = inOperatorMode(access.deployment, 'this token');
+  const hasKey = new QuorateError('already-exists', `router ${router} has a key already`, {
+    remedy: `Revoke it first: \`quorate auth revoke router ${router}\`.`,
+  });
+  if (identityOf(access.deployment, 'router', router) !== undefined) throw hasKey;
+  const { publicKey, seed } = createKeyPair();
+  const signer = { account: trust.account, seed: signingSeed(access.store, 'enrolment') };
+  const jwt = await signScopedUser({ name: router, publicKey, expiresAt }, signer);
+  const { revocations } = readAccount(trust.accountJwt);
+  const failure = await withControllers(access, async (client) => {
+    const [kind, id] = ['router', router] as const;
+    const tags = { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) };
+    const entity = await routerEntity(client, router);
+    if (entity === null) return void (await client.request('model.create', { kind, id, name: router, tags }));
+    if (keysOfRouter(entity).some((key) => !(key in revocations))) throw hasKey;
+    const patch = { tags: { ...tags, [keyTag]: null, [replacedKeysTag]: null } };
+    await client.request('model.update', { kind, id, version: entity.version, patch });
+  });
+  if (failure instanceof QuorateError) throw failure;
+  return { seed, jwt };
+}
+
+export interface RevokedRouter extends Applied {
+  /** The result of disabling it in the model. */
+  readonly marked: Marked['outcome'] | QuorateError;
+}
+
+/** Can be repeated. @throws QuorateError `not-found` */
+export async function revokeRouter(access: Access, router: string, now: number): Promise<RevokedRouter> {
+  const { deployment, store } = access;
+  const isInFolder = [...deployment.identities, ...deployment.revoked].some(
+    ({ role, name }) => role === 'router' && name === router,
+  );
+  // Disable it first, so that it cannot obtain another key between reading its keys and revoking them.
+  const marked = await withControllers(access, async (client) => {
+    const isKnown = isInFolder || (await routerEntity(client, router)) !== null;
+    return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
+  });
+  if (marked === null)
+    throw new QuorateError('not-found', `there is no router ${router}`, { remedy: 'See `quorate auth list`.' });
+  const leaves = leavesWith(deployment, router).map(({ name }) => name);
+  const revoke = (signed: readonly string[]): Promise<Applied> =>
+    push(access, { leaves, change: (held) => withoutRouter(held, router, signed, now) }, now);
+  const applied = await revoke(marked instanceof QuorateError ? [] : keysOfRouter(marked.entity));
+  store.removeKey({ role: 'router', name: router });
+  // The model lacks a key after a restore of an older snapshot, or if its tag was deleted.
+  const stray = await strayKeys(access, router);
+  const last = stray.length === 0 ? applied : await revoke(stray);
+  return { ...last, marked: marked instanceof QuorateError ? marked : marked.outcome };
+}
+
+/** Keys that are connected under the router's name, and are not revoked. */
+async function strayKeys(access: Access, router: string): Promise<readonly string[]> {
+  const held = inOperatorMode(access.store.read(), 'a revocation');
+  const { revocations } = readAccount(held.trust.accountJwt);
+  return ofRouters(held, await connectedKeys(access, router)).filter((key) => !(key in revocations));
+}
+
+function withoutRouter(held: Deployment, name: string, signed: readonly string[], now: number) {
+  const identity = identityOf(held, 'router', name);
+  const enrolled = ofRouters(held, signed);
+  const [publicKey] = enrolled;
+  const rest = identity === undefined ? held : withoutIdentity(held, 'router', name, now);
+  return {
+    deployment:
+      publicKey === undefined ? rest : withRevocation(rest, { role: 'router', name, publicKey, revokedAt: now }),
+    keys: [...enrolled, ...(identity === undefined ? [] : keysOf(identity))],
+  };
+}
+
+/** Anybody who may change the model can write a tag, and a controller may have a router's name. Neither must lose its key so. */
+function ofRouters({ identities, leaves = [] }: Deployment, keys: readonly string[]): readonly string[] {
+  const others = new Set([...identities.flatMap(keysOf), ...leaves.map(({ linkKey }) => linkKey)]);
+  return keys.filter((key) => /^U[A-Z2-7]{55}$/.test(key) && !others.has(key));
+}
+
+export interface Synchronised extends Applied {
+  /** Number of keys that routers had replaced, and that are revoked now; the error if the model could not be read. */
+  readonly replaced: number | QuorateError;
+}
+
+/** Pushes the account as this folder has it, with the present permissions, and revokes the keys that routers have replaced. */
+export async function synchronise(access: Access, now: number): Promise<Synchronised> {
+  const found = await withControllers(access, (client) => allOfKind(client, 'router'));
+  const routers = found instanceof QuorateError ? [] : found.filter((each) => replacedKeysOf(each).length > 0);
+  const keys = ofRouters(access.deployment, routers.flatMap(replacedKeysOf));
+  const leaves = (access.deployment.leaves ?? []).map(({ name }) => name);
+  const applied = await push(
+    access,
+    { leaves, renewsScopes: true, change: (deployment) => ({ deployment, keys }) },
+    now,
+  );
+  if (routers.length > 0) await forgetReplaced(access, routers);
+  return { ...applied, replaced: found instanceof QuorateError ? found : keys.length };
+}
+
+/** A router that has changed since keeps its list, and the next push takes it. */
+async function forgetReplaced(access: Access, routers: readonly Entity[]): Promise<void> {
+  const patch = { tags: { [replacedKeysTag]: null } };
+  await withControllers(access, async (client) => {
+    for (let from = 0; from < routers.length; from += updatesAtOnce)
+      await Promise.allSettled(
+        routers
+          .slice(from, from + updatesAtOnce)
+          .map(({ kind, id, version }) => client.request('model.update', { kind, id, version, patch })),
+      );
+  });
+}
+const updatesAtOnce = 64;

@@ -1,0 +1,130 @@
+/** `quorate auth leaf`: the configuration of a leaf node for a site of routers. */
+import * as z from 'zod';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { listed } from '../../../../messaging/text/words.js';
+import type { Access } from '../../../auth/access.js';
+import { type Deployment, inOperatorMode } from '../../../auth/deployment.js';
+import { hostSchema } from '../../../auth/host.js';
+import { operatorMode } from '../../../auth/keys.js';
+import { fileNames } from '../../../auth/nats-config.js';
+import { setting, yesSetting } from '../../config/common.js';
+import { integer, list, onOff, path, text } from '../../config/setting.js';
+import type { Output } from '../../output/output.js';
+import { argument, defineCommand, type ExitCode, usageError } from '../command.js';
+import { accessOf, appliedLines, done, exitCodeOf, folderSetting, reachSetting } from './common.js';
+
+const defaultFolder = '/etc/quorate/leaf';
+const defaultStateFolder = '/var/lib/quorate-leaf';
+const defaultPort = 4222;
+
+export const authLeafCommand = defineCommand({
+  path: ['auth', 'leaf'],
+  summary: 'Create the configuration of a NATS leaf node for some routers',
+  description:
+    "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so nobody behind it can use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and end the earlier link with --drop-old. Needs operator mode.",
+  args: {
+    name: argument({
+      placeholder: 'NAME',
+      required: true,
+      describe: 'Name of the leaf node',
+      schema: text(identifierSchema),
+    }),
+  },
+  settings: {
+    directory: folderSetting,
+    servers: reachSetting,
+    host: setting({
+      flag: 'host',
+      placeholder: 'HOST',
+      group: 'Options',
+      describe: 'Its name or address, as its routers reach it',
+      defaultText: 'as before',
+      schema: text(hostSchema).optional(),
+    }),
+    port: setting({
+      flag: 'port',
+      placeholder: 'PORT',
+      group: 'Options',
+      describe: 'Its port for routers',
+      defaultText: `as before, or ${defaultPort}`,
+      schema: integer(1, 65_535).optional(),
+    }),
+    routers: setting({
+      flag: 'routers',
+      placeholder: 'ID,...',
+      repeatable: true,
+      group: 'Options',
+      describe: 'Ids of all routers behind it, also of those that enrol later',
+      defaultText: 'as before',
+      schema: z.union([z.undefined(), list(text(identifierSchema))]),
+    }),
+    folder: setting({
+      flag: 'nats-folder',
+      placeholder: 'DIR',
+      group: 'Options',
+      describe: 'Where the folder will be on that host',
+      defaultText: defaultFolder,
+      schema: path.default(defaultFolder),
+    }),
+    stateFolder: setting({
+      flag: 'state-folder',
+      placeholder: 'DIR',
+      group: 'Options',
+      describe: 'Where its server keeps the revocations',
+      defaultText: defaultStateFolder,
+      schema: path.default(defaultStateFolder),
+    }),
+    dropOld: setting({
+      flag: 'drop-old',
+      group: 'Options',
+      describe: 'Create nothing, but revoke the earlier links of this leaf node',
+      schema: onOff,
+    }),
+    yes: yesSetting,
+  },
+  examples: [
+    { comment: 'A site with two routers', line: 'quorate auth leaf site1 --host 10.0.1.1 --routers edge-8,edge-9' },
+  ],
+  async run({ out }, given) {
+    const { name } = given;
+    const access = accessOf(given);
+    inOperatorMode(access.deployment, 'a leaf node');
+    if (given.dropOld) return dropOldLinks(out, access, name);
+    const { createLeaf, leafFolder, leafOf } = await operatorMode();
+    const before = leafOf(access.deployment, name);
+    const [host, routers] = [given.host ?? before?.host, given.routers ?? before?.routers];
+    if (host === undefined || routers === undefined)
+      throw usageError('a new leaf node needs --host and --routers', 'Give its address, and the ids of its routers.');
+    const port = given.port ?? before?.port ?? defaultPort;
+    const wanted = { ...given, host, port, routers: [...new Set(routers)] };
+    const leaf = await createLeaf(access.store, wanted, Date.now());
+    const folder = leafFolder(access.store, name);
+    if (out.json) out.printJson({ name, host, port, routers: leaf.routers, folder });
+    else
+      out.print(
+        [
+          done(out, `${folder} holds the leaf node ${name}, for ${listed(leaf.routers)}`),
+          `  copy it to ${given.folder} on ${host}, and there: nats-server -c ${shellWord(`${given.folder}/${fileNames.server}`)}`,
+          ...(before === undefined ? [] : [`  then: quorate auth leaf ${name} --drop-old`]),
+        ].join('\n'),
+      );
+    return 0;
+  },
+});
+
+async function dropOldLinks(out: Output, access: Access, name: string): Promise<ExitCode> {
+  const { knownLeaf, push, withLeaf } = await operatorMode();
+  const change = (held: Deployment) => {
+    const leaf = knownLeaf(held, name);
+    return { deployment: withLeaf(held, name, { ...leaf, previousKeys: [] }), keys: leaf.previousKeys };
+  };
+  const applied = await out.during('Revoking', push(access, { change }, Date.now()));
+  const outcome = {
+    done: `the earlier links of leaf node ${name} are revoked`,
+    pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,
+  };
+  if (out.json) out.printJson({ name, ...applied });
+  else out.print(appliedLines(out, access, applied, outcome).join('\n'));
+  return exitCodeOf(access, applied);
+}

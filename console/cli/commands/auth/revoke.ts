@@ -1,0 +1,163 @@
+/** `quorate auth revoke` and `quorate auth push`: take keys away, and bring the NATS servers up to date. */
+import { rmSync } from 'node:fs';
+import { QuorateError } from '../../../../messaging/errors.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { plural } from '../../../../messaging/text/words.js';
+import type { Access } from '../../../auth/access.js';
+import { keyLossFindings } from '../../../auth/controller-checks.js';
+import { askControllers } from '../../../auth/controllers.js';
+import { type Deployment, isOperatorMode, known, managedRoles, withRevocation } from '../../../auth/deployment.js';
+import { operatorMode, type Revoked, revokeKeys, wasRevoked } from '../../../auth/keys.js';
+import { changeAndReload } from '../../../auth/reload.js';
+import { yesSetting } from '../../config/common.js';
+import { choice } from '../../config/setting.js';
+import type { Output } from '../../output/output.js';
+import { argument, defineCommand, type ExitCode } from '../command.js';
+import {
+  accessOf,
+  appliedLines,
+  exitCodeOf,
+  folderSetting,
+  nameArgument,
+  pending,
+  reachSetting,
+  refuseWithoutEffect,
+} from './common.js';
+import { keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
+
+const revocable = [...managedRoles, 'leaf'] as const;
+
+export const authRevokeCommand = defineCommand({
+  path: ['auth', 'revoke'],
+  summary: 'Stop a controller, router, operator or leaf node from connecting',
+  description:
+    'The NATS servers close its connections at once, and each is tested; those that are away are named. In operator mode the exit code is then 1, and the command can be repeated. A router is also disabled in the model, so that all controllers refuse it, count what it still sends, and show it. For a controller, checks come first, and fail if the cluster would lose its quorum: remove it with `quorate members remove ID` before.',
+  args: {
+    role: argument({
+      placeholder: 'ROLE',
+      required: true,
+      choices: [...revocable],
+      describe: 'controller, router, operator or leaf',
+      schema: choice(revocable),
+    }),
+    name: nameArgument,
+  },
+  settings: { directory: folderSetting, servers: reachSetting, ...keyCheckSettings },
+  examples: [
+    { comment: 'A router that was stolen', line: 'quorate auth revoke router edge-7' },
+    { comment: 'An operator who has left', line: 'quorate auth revoke operator bob' },
+    { comment: 'Does the cluster still need it?', line: 'quorate auth revoke controller ctrl3 --dry-run' },
+  ],
+  async run(context, given) {
+    const { role, name } = given;
+    const access = accessOf(given);
+    const findings = await context.out.during('Running the checks', findingsOf(access, role, name));
+    const checks = { title: `Revoke ${role} ${name}`, name, findings };
+    if (given.dryRun) return showDryRun(context, access, checks);
+    await passChecks(context, access, given, checks);
+    const now = Date.now();
+    const revoking = role === 'leaf' ? revokeLeaf(access, name, now) : revokeKeys(access, { role, name }, now);
+    return report(context.out, access, { role, name }, await context.out.during('Revoking', revoking));
+  },
+});
+
+/** @throws QuorateError `not-found` */
+async function findingsOf(access: Access, role: (typeof revocable)[number], id: string): Promise<readonly Finding[]> {
+  const { deployment } = access;
+  // In operator mode, routers are known to the model, and a revocation can be repeated.
+  if (
+    role === 'leaf' ||
+    (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name: id })))
+  )
+    return [];
+  known(deployment, role, id);
+  if (role !== 'controller') return [];
+  const remedy = `Remove it first: \`quorate members remove ${id}\`.`;
+  return keyLossFindings({ ...(await askControllers(access, id)), id, remedy });
+}
+
+async function revokeLeaf(access: Access, name: string, now: number): Promise<Revoked> {
+  const { knownLeaf, leafFolder, push, withLeaf } = await operatorMode();
+  const change = (held: Deployment) => {
+    const { linkKey, previousKeys } = knownLeaf(held, name);
+    const revocation = { role: 'leaf', name, publicKey: linkKey, revokedAt: now } as const;
+    return { deployment: withRevocation(withLeaf(held, name, null), revocation), keys: [linkKey, ...previousKeys] };
+  };
+  knownLeaf(access.deployment, name);
+  const applied = await push(access, { change }, now);
+  rmSync(leafFolder(access.store, name), { recursive: true, force: true });
+  return { ...applied, marked: null };
+}
+
+function report(
+  out: Output,
+  access: Access,
+  { role, name }: { role: string; name: string },
+  revoked: Revoked,
+): ExitCode {
+  const { marked, ...applied } = revoked;
+  const isUntold = marked instanceof QuorateError;
+  const refusedToo = marked === null || isUntold ? '' : '; the controllers refuse it';
+  refuseWithoutEffect(access, applied, `${role} ${name} may still connect${refusedToo}`);
+  // Without the model, keys that the controllers have signed may be missing from the revocation.
+  const isIncomplete = isUntold && isOperatorMode(access.deployment);
+  const seen = isIncomplete && applied.seen === true ? null : applied.seen;
+  const code = exitCodeOf(access, { ...applied, seen });
+  const again = role === 'leaf' ? undefined : `quorate auth revoke ${role} ${name}`;
+  if (out.json) {
+    out.printJson({ role, name, ...applied, seen, model: isUntold ? 'not-told' : marked });
+    return code;
+  }
+  const [first = '', ...rest] = appliedLines(out, access, applied, {
+    done: `${role} ${name} is revoked`,
+    pending: `the key of ${role} ${name} may still work on servers that lack the change`,
+    again,
+  });
+  const repair = isIncomplete
+    ? `When they answer: ${again}`
+    : `quorate model update router ${name} --set disabled=true`;
+  const lines = [
+    isIncomplete ? pending(out, `router ${name} may still have a valid key, which only the controllers know`) : first,
+    ...rest,
+    ...(marked === null || isUntold ? [] : ['  the controllers refuse it too']),
+    ...(isUntold
+      ? [`  ${pending(out, `the controllers could not be notified: ${marked.message}`)}`, `    ${repair}`]
+      : []),
+  ];
+  out.print(lines.join('\n'));
+  return code;
+}
+
+export const authPushCommand = defineCommand({
+  path: ['auth', 'push'],
+  summary: 'Bring the NATS servers up to date with the folder, and test each',
+  description:
+    'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+  settings: { directory: folderSetting, servers: reachSetting, yes: yesSetting },
+  examples: [{ comment: 'After routers have rotated their keys, or a leaf node was away', line: 'quorate auth push' }],
+  async run({ out }, given) {
+    const access = accessOf(given);
+    const now = Date.now();
+    const pushing = isOperatorMode(access.deployment)
+      ? (await operatorMode()).synchronise(access, now)
+      : changeAndReload(access, (held) => held, now).then((applied) => ({ ...applied, replaced: 0 }));
+    const { replaced, ...applied } = await out.during('Pushing', pushing);
+    refuseWithoutEffect(access, applied, 'the accounts are not in effect');
+    const isUnread = replaced instanceof QuorateError;
+    if (out.json) out.printJson({ ...applied, replacedKeys: isUnread ? null : replaced });
+    else
+      out.print(
+        [
+          ...appliedLines(out, access, applied, {
+            done: 'the NATS servers are up to date',
+            pending: 'not every NATS server is known to be up to date',
+          }),
+          ...(isUnread
+            ? [`  ${pending(out, `the keys that routers have replaced are not known: ${replaced.message}`)}`]
+            : []),
+          ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
+        ].join('\n'),
+      );
+    return exitCodeOf(access, applied);
+  },
+});

@@ -1,0 +1,191 @@
+/** `quorate routers retire`: removes a router for good: its key, its entity, and the controllers' memory of it. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { fail, ok, warn } from '../../../../messaging/finding.js';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { listed } from '../../../../messaging/text/words.js';
+import { type Access, accessTo } from '../../../auth/access.js';
+import { identityOf, isOperatorMode } from '../../../auth/deployment.js';
+import type { Applied } from '../../../auth/effect.js';
+import { revokeKeys } from '../../../auth/keys.js';
+import { allOfKind, markRevoked, routerEntity } from '../../../auth/model-mark.js';
+import { changeAndReload } from '../../../auth/reload.js';
+import { referencesOf } from '../../../import-export/entity-rules.js';
+import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { onOff, text } from '../../config/setting.js';
+import { confirm } from '../../output/confirm.js';
+import { findingLines } from '../../output/operation-lines.js';
+import { appliedLines, done, folderSetting, openStore } from '../auth/common.js';
+import { always, argument, type CommandContext, defineCommand, type ExitCode, inTarget } from '../command.js';
+import { withSession } from '../session.js';
+
+export const routersRetireCommand = defineCommand({
+  path: ['routers', 'retire'],
+  summary: 'Remove a router for good: its key, its entity, and its presence',
+  description:
+    'Revokes its keys and its token as `quorate auth revoke` does, and deletes its entity. The controllers then forget it: it is no longer listed or counted as away, and alarms about it end. Until every NATS server has the revocation, the entity stays, disabled; run the command again then.',
+  changes: always,
+  args: {
+    id: argument({ placeholder: 'ID', required: true, describe: 'Id of the router', schema: text(identifierSchema) }),
+  },
+  settings: {
+    directory: folderSetting,
+    keepKey: setting({
+      flag: 'keep-key',
+      group: 'Options',
+      describe:
+        'Revoke nothing, because `quorate auth` does not manage the keys; a router that still runs then returns',
+      schema: onOff,
+    }),
+    dryRun: dryRunSetting('Run the checks, and change nothing'),
+    yes: yesSetting,
+    ...clientSettings,
+  },
+  examples: [
+    { comment: 'Asks for the id to be typed', line: 'quorate routers retire edge-7' },
+    {
+      comment: 'In a script, with keys that are managed elsewhere',
+      line: 'quorate routers retire edge-7 --keep-key --yes',
+    },
+  ],
+  async run(context, given) {
+    const { out, signal } = context;
+    const { id } = given;
+    const access = given.keepKey ? null : accessFor(given.directory, given.cluster, given.nats);
+    return withSession(context, given, async ({ client }) => {
+      const findings = await out.during('Running the checks', findingsOf(client, access, id));
+      const failed = findings.find(({ outcome }) => outcome === 'fail');
+      const lines = [
+        `${out.style('bold', `Retire router ${id}`)}${inTarget(context)}`,
+        '',
+        'Checks',
+        ...findingLines(out, findings),
+        '',
+      ];
+      if (given.dryRun) {
+        if (out.json) out.printJson({ findings, mayRun: failed === undefined });
+        else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
+        return failed === undefined ? 0 : 1;
+      }
+      out.note(lines.join('\n'));
+      if (failed !== undefined)
+        throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; nothing was changed`, {
+          remedy: failed.remedy,
+          details: { findings },
+        });
+      await confirm(out, { word: id, purpose: `retire this router${inTarget(context)}`, yes: given.yes, signal });
+      return retire(context, client, access, id);
+    });
+  },
+});
+
+/** @throws QuorateError `invalid-config` */
+function accessFor(directory: string, cluster: string, servers: readonly string[]): Access {
+  const store = openStore(directory);
+  const remedy =
+    "Name the folder of this cluster's keys with --dir. If `quorate auth` does not manage them, give --keep-key.";
+  if (!store.exists()) throw new QuorateError('invalid-config', `${store.directory} holds no deployment`, { remedy });
+  const access = accessTo(store, undefined);
+  if (access.deployment.cluster !== cluster)
+    throw new QuorateError(
+      'invalid-config',
+      `${store.directory} holds the keys of the cluster ${access.deployment.cluster}, not of ${cluster}`,
+      { remedy },
+    );
+  // Every server must be tested. Only addresses that the folder does not know, such as a tunnel's, replace its own.
+  return servers.every((server) => access.servers.includes(server)) ? access : { ...access, servers };
+}
+
+async function presenceOf(client: ApiClient, id: string) {
+  // Pages begin after an id, and this text comes just before the router's.
+  let after = id.slice(0, -1);
+  for (;;) {
+    const { routers, more } = await client.request('routers.list', { after });
+    const found = routers.find((each) => each.id === id);
+    after = routers.at(-1)?.id ?? id;
+    if (found !== undefined || !more || after > id) return found;
+  }
+}
+
+/** @throws QuorateError `not-found` */
+async function findingsOf(client: ApiClient, access: Access | null, id: string): Promise<readonly Finding[]> {
+  const [entity, presence] = await Promise.all([routerEntity(client, id), presenceOf(client, id)]);
+  if (entity === null && presence === undefined && (access === null || !hasKeyIn(access, id)))
+    throw new QuorateError('not-found', `there is no router ${id}`, { remedy: 'See `quorate routers`.' });
+  const referring = (entity === null ? [] : await allOfKind(client, 'policy'))
+    .filter(({ kind, spec }) => referencesOf(kind, spec).some((each) => each.kind === 'router' && each.id === id))
+    .map(({ name }) => name);
+  const more = referring.length > 3 ? [`${referring.length - 3} more`] : [];
+  const losesKeys = access === null && entity !== null && keysOfRouter(entity).length > 0;
+  return [
+    referring.length === 0
+      ? ok('not-referenced', 'No policy refers to it.')
+      : fail(
+          'not-referenced',
+          `Policies refer to it: ${listed([...referring.slice(0, 3), ...more])}.`,
+          `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${id}\`.`,
+        ),
+    presence?.online === true
+      ? warn('not-online', 'It is online.', access === null ? 'Stop it first, or it returns.' : 'It will be cut off.')
+      : ok('not-online', 'It is not online.'),
+    ...(losesKeys
+      ? [
+          fail(
+            'key-revoked',
+            'Only its entity names its key, which could never be revoked afterwards.',
+            'Leave out --keep-key.',
+          ),
+        ]
+      : []),
+  ];
+}
+
+function hasKeyIn({ deployment }: Access, id: string): boolean {
+  return (
+    identityOf(deployment, 'router', id) !== undefined || deployment.enrolments.some(({ router }) => router === id)
+  );
+}
+
+async function revoke(access: Access, name: string, now: number): Promise<Applied> {
+  const who = { role: 'router', name } as const;
+  if (isOperatorMode(access.deployment) || identityOf(access.deployment, 'router', name) !== undefined) {
+    const { marked, ...applied } = await revokeKeys(access, who, now);
+    if (marked instanceof QuorateError) throw marked;
+    return applied;
+  }
+  // Static keys, and none is left: withdraw a token, and test the servers.
+  return changeAndReload(
+    access,
+    (held) => ({ ...held, enrolments: held.enrolments.filter(({ router }) => router !== name) }),
+    now,
+  );
+}
+
+async function retire(
+  { out }: CommandContext,
+  client: ApiClient,
+  access: Access | null,
+  id: string,
+): Promise<ExitCode> {
+  const now = Date.now();
+  // With the operator's own key, so that a read-only operator stops here.
+  await markRevoked(client, id, now);
+  const applied = access === null ? null : await out.during('Revoking', revoke(access, id, now));
+  const isRetired = applied === null || applied.seen === true;
+  if (isRetired) {
+    const patch = { tags: { [retiredTag]: new Date(now).toISOString() } };
+    await client.request('model.update', { kind: 'router', id, patch });
+    await client.request('model.delete', { kind: 'router', id });
+  }
+  const outcome = {
+    done: `router ${id} is retired`,
+    pending: `router ${id} is disabled, and stays in the model until every server has its revocation`,
+    again: `quorate routers retire ${id}`,
+  };
+  if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied });
+  else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));
+  else out.print(appliedLines(out, access, applied, outcome).join('\n'));
+  return isRetired ? 0 : 1;
+}

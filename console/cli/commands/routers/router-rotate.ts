@@ -1,0 +1,42 @@
+/** `quorate router rotate`: an enrolled router replaces its own key. */
+import { QuorateError } from '../../../../messaging/errors.js';
+import { toIdentifier } from '../../../../messaging/identifiers.js';
+import { openConnection } from '../../../../messaging/nats/connection.js';
+import { readCreds } from '../../../../messaging/nats/credential-files.js';
+import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
+import { subjectsOf } from '../../../../messaging/subjects.js';
+import { obtainCreds } from '../../../auth/key-request.js';
+import { connectionSettings, yesSetting } from '../../config/common.js';
+import { defineCommand } from '../command.js';
+import { connectionOptions } from '../session.js';
+
+export const routerRotateCommand = defineCommand({
+  path: ['router', 'rotate'],
+  summary: 'Replace the key of this router',
+  description:
+    'Creates a key, has the leader sign it, tests it, and replaces the creds file. A running router uses it from its next connection on, without a restart. The old key can no longer obtain keys, but NATS accepts it until `quorate auth push` revokes it, because controllers cannot revoke. If interrupted, run it again before that. Needs operator mode.',
+  settings: { ...connectionSettings, yes: yesSetting },
+  examples: [{ comment: 'On the router', line: 'quorate router rotate --config /var/lib/quorate-edge-7/quorate.yaml' }],
+  async run({ out }, given) {
+    const { cluster, credsFile } = given;
+    if (credsFile === undefined)
+      throw new QuorateError('invalid-config', 'the router has no creds file, which only operator mode provides', {
+        remedy: 'Name its quorate.yaml with --config. With static keys, revoke the router and enrol it again.',
+      });
+    const creds = readCreds(credsFile);
+    const router = toIdentifier(userClaimsOf(creds)?.name ?? '');
+    const own = { ...connectionOptions(given), credsFile, name: `quorate rotate ${router}` };
+    const connection = await openConnection({ ...own, inbox: subjectsOf(cluster).inbox('router', router) });
+    try {
+      const exchange = { cluster, router, connection, seed: parseCreds(creds)?.seed ?? '', own };
+      const publicKey = await out.during('Handing in the key', obtainCreds(exchange));
+      if (out.json) out.printJson({ router, publicKey, credsFile });
+      else
+        out.print(
+          `${out.style('good', '✔')} router ${router} has a new key, in ${credsFile}\n  to end the old one, on the operator's machine: quorate auth push`,
+        );
+    } finally {
+      await connection.close();
+    }
+  },
+});

@@ -1,0 +1,111 @@
+/**
+ * In NATS's operator mode, the leader signs the keys of routers: the first for a token, and each later one for the key before it.
+ * The model records a key before its JWT is sent, so that a token works once and a revocation finds every key. The signing key
+ * can create only routers, and cannot revoke.
+ */
+import { parseJson } from '../../../messaging/api-client.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
+import type { Msg } from '../../../messaging/nats/connection.js';
+import { readCreds, readSigningSeed } from '../../../messaging/nats/credential-files.js';
+import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { isPublicUserKey, isSignedBy } from '../../../messaging/nats/nkeys.js';
+import { protocolVersion } from '../../../messaging/protocol.js';
+import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
+import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
+import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
+import type { RequestContext } from '../../member/callers/requests.js';
+import type { Context } from '../context/index.js';
+import { SenderLimits } from '../limits/senders.js';
+import { decideKey } from './decide.js';
+
+/** The handlers of the API that are used. Reading waits until everything that was committed is applied. */
+interface ModelAccess {
+  'model.get'(params: ApiParsedParams<'model.get'>, context: RequestContext): unknown;
+  'model.update'(params: ApiParsedParams<'model.update'>, context: RequestContext): unknown;
+}
+
+/** Requests that may wait for their turn; further routers are told to try again. */
+const waitingMax = 100;
+const requestBytesMax = 1_024;
+/** Signatures take milliseconds of the thread that also sends heartbeats. */
+const routerLimits = { perSecondMax: 2, sendersMax: 10_000 };
+
+/** Listens until the connection is closed. Does nothing without a signing key. */
+export function answerEnrolments(context: Context, model: ModelAccess): void {
+  const { config, connection, subjects, state, clock } = context;
+  if (config.routerSigningKeyFile === undefined) return;
+  const signingKeyFile = config.routerSigningKeyFile;
+  const limits = new SenderLimits({ ...routerLimits, now: () => clock.monotonicMs() });
+  let waiting = 0;
+  let last = Promise.resolve();
+
+  async function take(message: Msg, router: string): Promise<void> {
+    // Let other work in between two requests.
+    await new Promise<void>((resolve) => clock.after(0, resolve));
+    try {
+      const jwt = await issue(context, model, signingKeyFile, router, message);
+      answer(message, { v: protocolVersion, ok: true, jwt });
+    } catch (error) {
+      refuse(message, error);
+    } finally {
+      waiting -= 1;
+    }
+  }
+
+  connection.subscribe(subjectPatternsOf(context.cluster).enrolment('*'), {
+    callback: (error, message) => {
+      if (error !== null || !state.isLeading) return;
+      const router = subjectToken(message.subject, 1);
+      if (!isIdentifier(router) || !isOwnInbox(subjects, message.reply, ['enrolment', 'router'], router)) return;
+      // A router repeats a request that gets no answer.
+      if (limits.take(router) > 0) return;
+      if (message.data.length > requestBytesMax) return refuse(message, new QuorateError('too-large'));
+      if (waiting >= waitingMax) return refuse(message, new QuorateError('overloaded'));
+      waiting += 1;
+      last = last.then(() => take(message, router));
+    },
+  });
+}
+
+async function issue(
+  { cluster, config, storage, clock, log }: Context,
+  model: ModelAccess,
+  signingKeyFile: string,
+  router: string,
+  message: Msg,
+): Promise<string> {
+  const { publicKey, proof } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
+  if (proof === undefined || !isPublicUserKey(publicKey))
+    throw new QuorateError('invalid-request', 'the enrolment needs a public user NKey and a proof');
+  const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };
+  // Only its wait is needed: the handler returns a function that reads.
+  await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
+  const entity = storage.model.get('router', router) ?? null;
+  const patch = decideKey({ router, publicKey, by: proof.by }, entity, clock.now());
+  // Public keys can be read in the model. Without the second signature, a router could claim the key of another identity, which
+  // would then be revoked with it.
+  const text = provenText(cluster, router, publicKey);
+  if (!isSignedBy(proof.by, text, proof.signature) || !isSignedBy(publicKey, text, proof.possession))
+    throw new QuorateError('enrolment-refused', 'the signatures of the enrolment are not valid');
+  // Sign first, so that an unreadable signing key does not use up the token.
+  const { signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
+  const account = userClaimsOf(readCreds(config.nats.credsFile ?? ''))?.nats.issuer_account ?? '';
+  const jwt = await signScopedUser({ name: router, publicKey }, { account, seed: readSigningSeed(signingKeyFile) });
+  if (patch === null) return jwt;
+  await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);
+  log.info('signed the key of a router', { router, publicKey });
+  return jwt;
+}
+
+function refuse(message: Msg, error: unknown): void {
+  answer(message, { v: protocolVersion, ok: false, error: toQuorateError(error).toWire() });
+}
+
+function answer(message: Msg, reply: EnrolmentReply): void {
+  try {
+    message.respond(JSON.stringify(reply));
+  } catch {
+    // The connection was closed meanwhile. The router asks the next leader.
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Lets `quorate auth rotate` move this controller to a new key before the old one ends. In operator mode the controller creates
+ * that key itself, so no seed travels. It gives up its file only for creds that NATS has accepted.
+ */
+import { accessSync, constants, realpathSync, renameSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { QuorateError } from '../../../messaging/errors.js';
+import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { readCreds, readSeed } from '../../../messaging/nats/credential-files.js';
+import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
+import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import type { Context } from '../context/index.js';
+
+const reconnectMaxMs = 8_000;
+const reconnectPollMs = 20;
+
+export class OwnKey {
+  readonly #context: Context;
+  readonly #replica: { handOver(): Promise<void> };
+  #next: KeyPair | undefined;
+  #switching: Promise<unknown> = Promise.resolve();
+
+  constructor(context: Context, replica: { handOver(): Promise<void> }) {
+    this.#context = context;
+    this.#replica = replica;
+  }
+
+  describe(): ApiResult<'key.get'> {
+    return { publicKey: this.#keyInFile(), mayReplace: this.#replaceableFile() !== null };
+  }
+
+  /** Returns the same key until it is used, so that a repeated request changes nothing. @throws QuorateError `not-writable` */
+  create(): ApiResult<'key.create'> {
+    this.#fileToReplace();
+    this.#next ??= createKeyPair();
+    return { publicKey: this.#next.publicKey };
+  }
+
+  /** @throws QuorateError `not-found` if this controller does not have the key, `nats-refused`, `timeout` */
+  switchTo(params: ApiParsedParams<'key.switch'>): Promise<ApiResult<'key.switch'>> {
+    const done = this.#switching.then(() => this.#switch(params));
+    this.#switching = done.catch(() => undefined);
+    return done;
+  }
+
+  async #switch({ publicKey, jwt }: ApiParsedParams<'key.switch'>): Promise<ApiResult<'key.switch'>> {
+    const { nodeId, connections, state, log } = this.#context;
+    if (this.#keyInFile() === publicKey) await this.#tryToConnect({});
+    else if (jwt !== undefined && this.#next?.publicKey === publicKey) await this.#store(jwt, this.#next);
+    else
+      throw new QuorateError('not-found', `${nodeId} does not have the key ${publicKey}`, {
+        remedy: `Copy the new file to its host, or begin again: \`quorate auth rotate controller ${nodeId}\`.`,
+      });
+    // Renewing a connection loses the messages under way on it.
+    if (state.isLeading) await this.#replica.handOver();
+    for (const connection of [connections.bulk, connections.control, connections.service])
+      await this.#reconnect(connection);
+    log.info('connected with a new key', { publicKey });
+    return {};
+  }
+
+  async #store(jwt: string, { seed }: KeyPair): Promise<void> {
+    const file = this.#fileToReplace();
+    const [given, held] = [userClaimsOf(jwt), userClaimsOf(readCreds(file))];
+    // NATS would accept the JWT of another name or role too, and this controller would be cut off with it.
+    if (given === null || given.name !== held?.name || given.iss !== held.iss)
+      throw new QuorateError('invalid-request', `the JWT is not that of the controller ${this.#context.nodeId}`);
+    const beside = `${file}.next`;
+    try {
+      writeSecretFile(beside, formatCreds({ jwt, seed }));
+      await this.#tryToConnect({ credsFile: beside });
+      renameSync(beside, file);
+      this.#next = undefined;
+    } finally {
+      rmSync(beside, { force: true });
+    }
+  }
+
+  async #tryToConnect(other: Partial<ConnectionOptions>): Promise<void> {
+    const { config, cluster, nodeId } = this.#context;
+    const name = `quorate ${cluster} ${nodeId} new key`;
+    await (await openConnection({ ...config.nats, ...other, name, inOrder: true })).close();
+  }
+
+  /** Credentials are read again at each attempt to connect. */
+  async #reconnect(connection: NatsConnection): Promise<void> {
+    const { clock, nodeId } = this.#context;
+    await connection.flush().catch(() => undefined);
+    const before = connection.info;
+    await connection.reconnect();
+    const deadline = clock.monotonicMs() + reconnectMaxMs;
+    const isNew = (): boolean =>
+      connection.info?.client_id !== before?.client_id || connection.info?.server_id !== before?.server_id;
+    while (!(isNew() && (await connection.rtt().catch(() => null)) !== null)) {
+      if (clock.monotonicMs() > deadline) throw new QuorateError('timeout', `${nodeId} did not connect again in time`);
+      await new Promise<void>((resolve) => clock.after(reconnectPollMs, resolve));
+    }
+  }
+
+  #keyInFile(): string | null {
+    const { credsFile, nkeySeedFile } = this.#context.config.nats;
+    if (credsFile !== undefined) return userClaimsOf(readCreds(credsFile))?.sub ?? null;
+    return nkeySeedFile === undefined ? null : publicKeyOf(readSeed(nkeySeedFile));
+  }
+
+  #fileToReplace(): string {
+    const file = this.#replaceableFile();
+    if (file !== null) return file;
+    const { nodeId } = this.#context;
+    throw new QuorateError('not-writable', `${nodeId} has no creds file that it can replace`, {
+      remedy: `Create the key with \`quorate auth rotate controller ${nodeId} --keep-old\`, and copy the file.`,
+    });
+  }
+
+  #replaceableFile(): string | null {
+    const { credsFile } = this.#context.config.nats;
+    if (credsFile === undefined) return null;
+    try {
+      const file = realpathSync(credsFile);
+      accessSync(dirname(file), constants.W_OK);
+      return file;
+    } catch {
+      return null;
+    }
+  }
+}

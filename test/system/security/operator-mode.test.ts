@@ -1,0 +1,356 @@
+/** Operator mode from the command line: three clustered nats-servers, three controllers, routers and a leaf node. */
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import ava from 'ava';
+import { setHosts } from '../../../console/auth/operator/index.js';
+import { createApiClient } from '../../../messaging/api-client.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { keyTag } from '../../../messaging/revocation.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { callQuorate } from '../../support/cli.js';
+import { startNatsServer } from '../../support/nats.js';
+import { freePorts, hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
+import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually, within } from '../../support/wait.js';
+
+const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
+const seedPattern = /\bS[UAO][A-Z2-7]{56}\b/;
+const ids = ['ctrl1', 'ctrl2', 'ctrl3'];
+
+async function startWorld() {
+  const servers = await startOperatorServers('demo', 3, process.env['QUORATE_TEST_NATS_SERVER']);
+  const { store, urls } = servers;
+  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const common = ['--nats', urls.join(','), '--cluster', 'demo', '--tls-ca', store.authorityFile];
+  await auth('add', 'operator', 'alice', '--access', 'admin');
+  const credsOf = (id: string): string => path.join(hostsFolder, id, 'controller.creds');
+  const hostsFolder = temporaryDirectory('hosts');
+  for (const id of ids) {
+    await auth('add', 'controller', id);
+    mkdirSync(path.dirname(credsOf(id)));
+    copyFileSync(store.credsFile({ role: 'controller', name: id }), credsOf(id));
+  }
+  const controllers = await Promise.all(
+    ids.map((id) =>
+      startQuorate([
+        ...['node', '--id', id, '--data-dir', temporaryDirectory(id), '--creds-file', credsOf(id), ...common],
+        ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
+        ...['--election-timeout', '1s', ...(id === 'ctrl1' ? ['--bootstrap'] : [])],
+      ]),
+    ),
+  );
+  const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
+  const alice = (...args: readonly string[]) =>
+    callQuorate([...args, ...common, '--as', 'alice', '--creds-file', aliceFile]);
+  const connect = (credsFile: string, at = urls, inbox?: string) =>
+    openConnection({ servers: at, name: 'test', credsFile, tls: { caFile: store.authorityFile }, inbox });
+  const connection = await connect(aliceFile, urls.slice(0, 1), subjectsOf('demo').inbox('operator', 'alice'));
+  const client = createApiClient({ connection, cluster: 'demo', from: 'alice', timeoutMs: 30_000 });
+  await eventually(async () => (await client.collectStatus(300)).length === 3, {
+    what: 'the controllers',
+    timeoutMs: 90_000,
+  });
+  for (const id of ids.slice(1)) {
+    const joined = await alice('members', 'join', id, '--yes', '--timeout', '60s');
+    if (joined.code !== 0) throw new Error(joined.stderr);
+  }
+  return { ...servers, auth, alice, client, connect, controllers, credsOf };
+}
+let started: ReturnType<typeof startWorld> | undefined;
+const world = () => (started ??= startWorld());
+
+/** What each server says to a key. */
+async function trials(credsFile: string, servers?: readonly string[]): Promise<readonly string[]> {
+  const { connect, urls } = await world();
+  const tryOn = (url: string) =>
+    connect(credsFile, [url]).then(
+      (connection) => connection.close().then(() => 'accepted'),
+      (error: unknown) => toQuorateError(error).code,
+    );
+  return Promise.all((servers ?? urls).map(tryOn));
+}
+const accepted = ['accepted', 'accepted', 'accepted'];
+const refused = ['nats-refused', 'nats-refused', 'nats-refused'];
+
+function copyOf(file: string): string {
+  const copy = path.join(temporaryDirectory('copy'), 'key.creds');
+  copyFileSync(file, copy);
+  return copy;
+}
+
+async function disconnected(connection: NatsConnection): Promise<void> {
+  for await (const { type } of connection.status()) if (type === 'disconnect') break;
+  await connection.close();
+}
+
+async function tokenFor(router: string): Promise<string> {
+  const { stdout, stderr, code } = await (await world()).auth('enrol', 'router', router);
+  if (code !== 0) throw new Error(stderr);
+  return stdout.trim();
+}
+
+async function enrol(token: string, directory = temporaryDirectory('router')) {
+  const result = await callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
+  return {
+    ...result,
+    directory,
+    creds: path.join(directory, 'router.creds'),
+    config: path.join(directory, 'quorate.yaml'),
+  };
+}
+
+async function viewOf(router: string) {
+  return (await (await world()).client.request('routers.list', {})).routers.find(({ id }) => id === router);
+}
+
+test('an added key works at once, and a revoked one is cut off on every server', async (t) => {
+  t.timeout(240_000);
+  const { auth, store, urls, connect } = await world();
+  t.regex((await auth('add', 'operator', 'bob')).stdout, /nothing changes on the NATS servers/);
+  const bob = copyOf(store.credsFile({ role: 'operator', name: 'bob' }));
+  const cutOff = (await Promise.all(urls.map((url) => connect(bob, [url])))).map(disconnected);
+  const revoked = await auth('revoke', 'operator', 'bob', '--json');
+  t.like(JSON.parse(revoked.stdout), { seen: true, servers: urls.map((server) => ({ server, state: 'applied' })) });
+  t.deepEqual(await trials(bob), refused);
+  await within(Promise.all(cutOff), 'the connections to end');
+  t.regex((await auth('revoke', 'operator', 'nobody')).stderr, /not-found/);
+});
+
+test('a server that is away is named, there is no tick, and it takes the revocation when it returns', async (t) => {
+  t.timeout(120_000);
+  const { auth, store, running, start, urls } = await world();
+  await auth('add', 'operator', 'carol');
+  const carol = copyOf(store.credsFile({ role: 'operator', name: 'carol' }));
+  await running.get('127.0.0.3')?.stop();
+  const first = await auth('revoke', 'operator', 'carol');
+  t.is(first.code, 1);
+  t.notRegex(first.stdout, /✔/);
+  t.true(first.stdout.includes(`in effect on 2 of 3 servers; away: ${urls[2]}`), first.stdout);
+  await start('127.0.0.3');
+  await eventually(async () => (await trials(carol))[2] === 'nats-refused', { what: 'the server to hear the others' });
+  t.regex((await auth('revoke', 'operator', 'carol')).stdout, /^✔ operator carol is revoked/);
+});
+
+test('a push from an older copy of the folder takes no revocation back', async (t) => {
+  t.timeout(120_000);
+  const { auth, store } = await world();
+  await auth('add', 'operator', 'dave');
+  const dave = copyOf(store.credsFile({ role: 'operator', name: 'dave' }));
+  const older = store.read();
+  await auth('revoke', 'operator', 'dave');
+  store.save(older);
+  t.is((await auth('push')).code, 0);
+  t.deepEqual(await trials(dave), refused);
+});
+
+test('a new host changes nothing on the others, and knows the revocations', async (t) => {
+  t.timeout(120_000);
+  const { auth, store, start, running, urls } = await world();
+  const { hosts } = store.read();
+  await setHosts(store, [...hosts, '127.0.0.4'], Date.now());
+  await start('127.0.0.4');
+  t.regex((await auth('push')).stdout, /tested on 4 servers/);
+  const fourth = urls[0]?.replace('127.0.0.1', '127.0.0.4') ?? '';
+  const { alice } = await world();
+  t.is((await alice('members', '--nats', fourth)).code, 0);
+  await running.get('127.0.0.4')?.stop();
+  await setHosts(store, hosts, Date.now());
+});
+
+test('the controllers enrol a router: a token works once, and a newer one replaces it', async (t) => {
+  t.timeout(120_000);
+  const { auth, controllers } = await world();
+  const superseded = await tokenFor('edge-1');
+  const token = await tokenFor('edge-1');
+  t.regex((await enrol(superseded)).stderr, /enrolment-refused/);
+  const both = await Promise.all([enrol(token), enrol(token)]);
+  t.deepEqual(both.map(({ code }) => code).toSorted(), [0, 1], both.map(({ stderr }) => stderr).join());
+  const { directory, creds } = both.find(({ code }) => code === 0) ?? both[0];
+  t.deepEqual(await trials(creds), accepted);
+  t.is((await enrol(token, directory)).code, 0, 'again, after an interruption');
+  t.regex((await enrol(await tokenFor('edge-other'), directory)).stderr, /holds the key of router edge-1/);
+  t.regex((await auth('enrol', 'router', 'edge-1')).stderr, /has a key already/);
+  t.regex((await auth('list')).stdout, /router\tedge-1\t\tmay connect[\s\S]*router\tedge-other\t\ttoken given out/);
+  t.regex((await auth('serve')).stderr, /the controllers enrol routers/);
+  for (const each of controllers) t.notRegex(each.logs(), seedPattern);
+});
+
+test('a router rotates its key while it runs, is revoked with all its keys, and enrols again', async (t) => {
+  t.timeout(180_000);
+  const { auth, client } = await world();
+  const { config, creds, directory } = await enrol(await tokenFor('edge-2'));
+  const router = await startQuorate(['router', '--config', config]);
+  await eventually(async () => (await viewOf('edge-2'))?.online, { what: 'the router', show: router.logs });
+  const first = copyOf(creds);
+  const rotate = (...args: readonly string[]) => callQuorate(['router', 'rotate', '--config', config, ...args]);
+  t.is((await rotate('--json')).code, 0);
+  t.regex((await rotate('--creds-file', first)).stderr, /enrolment-refused/, 'an old key obtains no other');
+  t.like(JSON.parse((await auth('push', '--json')).stdout), { seen: true, replacedKeys: 1 });
+  t.deepEqual(await trials(first), refused);
+  await client.request('model.create', { kind: 'service', name: 'after-rotation' });
+  await router.waitForLog('after-rotation');
+
+  const second = copyOf(creds);
+  t.is((await rotate()).code, 0);
+  t.like(JSON.parse((await auth('revoke', 'router', 'edge-2', '--json')).stdout), { seen: true, model: 'disabled' });
+  t.deepEqual([await trials(second), await trials(creds)], [refused, refused]);
+
+  t.is((await enrol(await tokenFor('edge-2'), directory)).code, 0);
+  await eventually(async () => (await viewOf('edge-2'))?.online, {
+    what: 'its return',
+    show: router.logs,
+    timeoutMs: 60_000,
+  });
+  await router.stop();
+});
+
+test('a connected key that the model has lost is revoked too, and a tag cannot take the key of another', async (t) => {
+  t.timeout(120_000);
+  const { auth, client, connect, store } = await world();
+  const { creds } = await enrol(await tokenFor('edge-3'));
+  const cutOff = disconnected(await connect(creds));
+  const alice = store.read().identities.find(({ name }) => name === 'alice');
+  await client.request('model.update', {
+    kind: 'router',
+    id: 'edge-3',
+    patch: { tags: { [keyTag]: alice?.publicKey ?? '' } },
+  });
+  t.is((await auth('revoke', 'router', 'edge-3')).code, 0);
+  await within(cutOff, 'the connection to end');
+  t.deepEqual(await trials(creds), refused);
+  t.deepEqual(await trials(store.credsFile({ role: 'operator', name: 'alice' })), accepted);
+});
+
+test('a leaf node carries its routers and nothing else, hears revocations, and a retired router is forgotten', async (t) => {
+  t.timeout(180_000);
+  const { auth, alice, client, store, connect } = await world();
+  const folder = path.join(store.directory, 'leaves', 'site1');
+  const [port] = await freePorts(1);
+  const routers = ['edge-4', ...Array.from({ length: 31 }, (_, index) => `${index}`.padStart(64, 'r'))];
+  const where = ['--host', '127.0.0.9', '--port', `${port}`, '--nats-folder', folder, '--state-folder', folder];
+  t.regex((await auth('leaf', 'site1', ...where, '--routers', [...routers, 'one-more'].join())).stderr, /too-large/);
+  t.is((await auth('leaf', 'site1', ...where, '--routers', routers.join(), '--json')).code, 0);
+  const leaf = await startFromFolder(folder, process.env['QUORATE_TEST_NATS_SERVER']);
+  const url = `tls://127.0.0.9:${port}`;
+  const { config, creds, stderr } = await enrol(await tokenFor('edge-4'));
+  t.true(existsSync(config) && readFileSync(config, 'utf8').includes(url), stderr + leaf.logs());
+  const router = await startQuorate(['router', '--config', config]);
+  await eventually(async () => (await viewOf('edge-4'))?.online, { what: 'the router', show: router.logs });
+  await client.request('model.create', { kind: 'service', name: 'behind-the-leaf' });
+  await router.waitForLog('behind-the-leaf');
+
+  // Not even a valid key of an admin reaches the API from there.
+  const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
+  const behind = await connect(aliceFile, [url], subjectsOf('demo').inbox('operator', 'alice'));
+  const asked = createApiClient({ connection: behind, cluster: 'demo', from: 'alice', timeoutMs: 1_000 });
+  await t.throwsAsync(asked.request('model.create', { kind: 'service', name: 'from-the-leaf' }));
+  await behind.close();
+  await t.throwsAsync(client.request('model.get', { kind: 'service', name: 'from-the-leaf' }), { code: 'not-found' });
+
+  const policy = { kind: 'policy', id: 'p', name: 'p', spec: { type: 'Dial', routerRoles: ['@edge-4'] } };
+  await client.request('model.create', policy);
+  const retire = () => alice('routers', 'retire', 'edge-4', '--yes', '--dir', store.directory, '--json');
+  t.regex((await retire()).stderr, /Policies refer to it: p/);
+  await client.request('model.delete', { kind: 'policy', id: 'p' });
+  const retired = await retire();
+  t.like(JSON.parse(retired.stdout), { retired: true }, retired.stdout + leaf.logs());
+  t.true(retired.stdout.includes('leaf site1'));
+  t.deepEqual(await trials(creds, [url]), ['nats-refused']);
+  await t.throwsAsync(client.request('model.get', { kind: 'router', id: 'edge-4' }), { code: 'not-found' });
+  t.is(await viewOf('edge-4'), undefined);
+  await eventually(
+    async () => new Set((await client.collectStatus(300)).map((each) => each.routers.known)).size === 1,
+    {
+      what: 'every controller to forget it',
+    },
+  );
+  await router.stop();
+  t.is((await auth('revoke', 'leaf', 'site1', '--json')).code, 0);
+  await leaf.waitForLog(/Authentication Revoked/);
+  await leaf.stop();
+});
+
+test('a leaf node without keys of its own passes no request with a generated link, and no other key is a link', async (t) => {
+  t.timeout(120_000);
+  const { auth, store, client } = await world();
+  await auth('leaf', 'site2', '--host', '127.0.0.1', '--routers', 'edge-5');
+  const { trust } = store.read();
+  const remoteWith = (credentials: string): string =>
+    `{ url: "tls://127.0.0.1:${trust?.leafPort}", credentials: ${JSON.stringify(credentials)}, tls { ca_file: ${JSON.stringify(store.authorityFile)} } }`;
+  const create = (url: string) =>
+    callQuorate([
+      'model',
+      'create',
+      'service',
+      '--name',
+      'without-a-key',
+      '--as',
+      'alice',
+      '--cluster',
+      'demo',
+      '--nats',
+      url,
+      '--timeout',
+      '1s',
+    ]);
+  for (const [link, logged] of [
+    [path.join(store.directory, 'leaves', 'site2', 'link.creds'), /Leafnode connection created/],
+    [store.credsFile({ role: 'operator', name: 'alice' }), /Authorization Violation/],
+  ] as const) {
+    const open = await startNatsServer({
+      config: `max_control_line: 65536\nleafnodes { remotes: [${remoteWith(link)}] }`,
+    });
+    await eventually(() => logged.test(open.logs()), { what: 'the link', show: open.logs });
+    t.is((await create(open.url)).code, 1);
+    await open.stop();
+  }
+  await t.throwsAsync(client.request('model.get', { kind: 'service', name: 'without-a-key' }), { code: 'not-found' });
+  rmSync(path.join(store.directory, 'leaves', 'site2'), { recursive: true });
+});
+
+test('each controller rotates its key under writes, and no file is copied', async (t) => {
+  t.timeout(240_000);
+  const { auth, client, credsOf, store, controllers } = await world();
+  let isWriting = true;
+  const writes = (async () => {
+    for (let count = 0; isWriting; count += 1) {
+      await client.request('model.create', { kind: 'service', name: `write-${count}` });
+      await client.collectStatus(100);
+    }
+  })();
+  for (const id of ids) {
+    const old = copyOf(credsOf(id));
+    const rotated = await auth('rotate', 'controller', id, '--json');
+    t.like(JSON.parse(rotated.stdout || '{}'), { seen: true, seedFile: null, oldKeyIsGood: false }, rotated.stderr);
+    t.deepEqual([await trials(old), await trials(credsOf(id))], [refused, accepted]);
+    t.false(existsSync(store.credsFile({ role: 'controller', name: id })));
+  }
+  isWriting = false;
+  await writes;
+  for (const each of controllers) t.notRegex(each.logs(), /Revoked/i, 'no connection was cut off');
+});
+
+test('a key that a controller still needs is not taken, unless the operator insists', async (t) => {
+  t.timeout(240_000);
+  const { auth, alice, credsOf, store, controllers } = await world();
+  t.regex((await auth('revoke', 'controller', 'ctrl3')).stderr, /ctrl3 is a voter[\s\S]*not-confirmed/);
+  t.is((await alice('members', 'remove', 'ctrl3', '--yes', '--i-understand', 'ctrl3', '--timeout', '60s')).code, 0);
+  t.regex((await auth('revoke', 'controller', 'ctrl3')).stdout, /^✔ controller ctrl3 is revoked/);
+  await controllers[2]?.stop();
+
+  t.like(JSON.parse((await auth('revoke', 'controller', 'ctrl2', '--dry-run', '--json')).stdout), { mayRun: false });
+  t.regex((await auth('revoke', 'controller', 'ctrl2', '--yes')).stderr, /has no quorum[\s\S]*check-failed/);
+  t.is((await auth('rotate', 'controller', 'ctrl2', '--keep-old')).code, 0);
+  t.regex((await auth('rotate', 'controller', 'ctrl2', '--drop-old', '--yes')).stderr, /check-failed/);
+  const old = copyOf(credsOf('ctrl2'));
+  t.deepEqual(await trials(old), accepted);
+  copyFileSync(store.credsFile({ role: 'controller', name: 'ctrl2' }), credsOf('ctrl2'));
+  t.is((await auth('rotate', 'controller', 'ctrl2', '--drop-old')).code, 0);
+  t.deepEqual(await trials(old), refused);
+  t.is((await alice('model', 'create', 'service', '--name', 'still-two', '--timeout', '30s')).code, 0);
+
+  t.is((await auth('revoke', 'controller', 'ctrl2', '--yes', '--i-understand', 'ctrl2')).code, 0);
+  t.deepEqual(await trials(credsOf('ctrl2')), refused);
+});
