@@ -505,6 +505,37 @@ export const apiVerbs = {
       until: z.number().nullable(),
     }),
   },
+  'key.get': {
+    summary: 'Returns the public key in the seed or creds file of a controller.',
+    to: 'node',
+    changes: false,
+    since: 6,
+    params: none,
+    result: z.object({
+      /** Null if the controller has no such file. */
+      publicKey: z.string().nullable(),
+      /** Whether it has a creds file that it can replace. */
+      mayReplace: z.boolean(),
+    }),
+  },
+  'key.create': {
+    summary:
+      'Lets a controller create its next key, and returns the public half. The seed never leaves the controller.',
+    to: 'node',
+    changes: true,
+    since: 6,
+    params: none,
+    result: z.object({ publicKey: z.string() }),
+  },
+  'key.switch': {
+    summary:
+      'Lets a controller connect again with this key: the one in its file, or with `jwt` the one that it has just created. Refused if NATS does not accept the key.',
+    to: 'node',
+    changes: true,
+    since: 6,
+    params: z.object({ publicKey: z.string().max(64), jwt: z.string().max(4_096).optional() }),
+    result: none,
+  },
   'operation.get': {
     summary: 'Returns the record of an operation.',
     to: 'leader',

@@ -1,8 +1,11 @@
 /** Every command, in the order in which help lists them. */
 import { anyText, repeated } from '../config/setting.js';
 import { authEnrolCommand, authServeCommand } from './auth/enrol.js';
-import { authAddCommand, authListCommand, authRevokeCommand, authRotateCommand } from './auth/identities.js';
-import { authCertificateCommand, authGroup, authInitCommand } from './auth/init.js';
+import { authAddCommand, authListCommand } from './auth/identities.js';
+import { authCertificateCommand, authGroup, authInitCommand, authSetCommand } from './auth/init.js';
+import { authLeafCommand } from './auth/leaf.js';
+import { authPushCommand, authRevokeCommand } from './auth/revoke.js';
+import { authRotateCommand } from './auth/rotate.js';
 import { checkGroup, checkNatsCommand } from './cluster/check.js';
 import { eventsCommand } from './cluster/events.js';
 import { incidentsCommand } from './cluster/incidents.js';
@@ -63,8 +66,10 @@ import {
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
 import { routersAdoptCommand } from './routers/adopt.js';
+import { routersRetireCommand } from './routers/retire.js';
 import { routerCommand } from './routers/router.js';
 import { routerEnrolCommand } from './routers/router-enrol.js';
+import { routerRotateCommand } from './routers/router-rotate.js';
 import { routersCommand } from './routers/routers.js';
 
 export const root: Command = defineGroup({
@@ -109,6 +114,7 @@ export const commands: readonly Command[] = [
   operationResumeCommand,
   routersCommand,
   routersAdoptCommand,
+  routersRetireCommand,
   modelGroup,
   modelListCommand,
   modelGetCommand,
@@ -148,6 +154,7 @@ export const commands: readonly Command[] = [
   recoverCommand,
   routerCommand,
   routerEnrolCommand,
+  routerRotateCommand,
   authGroup,
   authInitCommand,
   authAddCommand,
@@ -155,7 +162,10 @@ export const commands: readonly Command[] = [
   authRotateCommand,
   authListCommand,
   authEnrolCommand,
+  authLeafCommand,
+  authPushCommand,
   authServeCommand,
+  authSetCommand,
   authCertificateCommand,
   supportBundleCommand,
   versionCommand,

@@ -26,6 +26,7 @@ import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../stor
 import { inWords } from '../../workflows/index.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
 import type { Context } from '../context/index.js';
+import { OwnKey } from '../enrolment/own-key.js';
 import type { History } from '../history/index.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
 import type { Reading } from '../limits/answers.js';
@@ -46,7 +47,7 @@ import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */
 export interface HandlerSources {
-  readonly replica: Pick<LocalReplica, 'current'>;
+  readonly replica: Pick<LocalReplica, 'current' | 'handOver'>;
   readonly services: {
     readonly routers: RouterService | undefined;
     readonly operations: OperationService | undefined;
@@ -122,6 +123,7 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
   }
 
+  const ownKey = new OwnKey(context, sources.replica);
   const repeats = new Idempotency(resultsRememberedMax);
   const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
   const hashes = new ModelHashes({ storage, clock, replica });
@@ -257,6 +259,10 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     },
 
     'loss.acknowledge': (_params, { from }) => ({ acknowledged: sources.watches.lostPast.acknowledge(from) }),
+
+    'key.get': () => ownKey.describe(),
+    'key.create': () => ownKey.create(),
+    'key.switch': (params) => ownKey.switchTo(params),
 
     'cluster.bootstrap': () => {
       sources.founding.overruleSigns();

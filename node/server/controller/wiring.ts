@@ -11,6 +11,7 @@ import { ApiServer } from '../api/index.js';
 import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
+import { answerEnrolments } from '../enrolment/index.js';
 import { History } from '../history/index.js';
 import { RecentMetrics } from '../history/recent-metrics.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
@@ -84,7 +85,9 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);
-  return { ...parts, handlers: createHandlers(context, parts) };
+  const handlers = createHandlers(context, parts);
+  answerEnrolments(context, handlers);
+  return { ...parts, handlers };
 }
 
 function createHistory(context: Context, { board }: Watches): History {

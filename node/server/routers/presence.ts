@@ -201,6 +201,15 @@ export class Presence {
     this.#compare(seen);
   }
 
+  /** Drops the record of a retired router. */
+  forget(router: string): void {
+    const seen = this.#routers.get(router);
+    if (seen === undefined) return;
+    this.#routers.delete(router);
+    this.#differing.delete(seen);
+    this.#ids = null;
+  }
+
   /** The refusal of a router, whose heartbeats are then ignored. Null if it is accepted; undefined if it is unknown. */
   refusalOf(router: string): WireError | null | undefined {
     return this.#routers.get(router)?.refused;

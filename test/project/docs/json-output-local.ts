@@ -244,12 +244,33 @@ const reloadSchema = z.object({
 });
 const appliedFields = {
   reload: reloadSchema,
-  /** Whether a test connection confirmed the change; null if no server could be reached from here. */
+  /** Whether test connections confirmed the change on every server; null if not all could be tested from here. */
   seen: z.boolean().nullable(),
+  /** The result of the test on each server. */
+  servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'away']) })),
 };
 const accessSchema = z.enum(['admin', 'read-only']);
 
 export const routerEnrolSchema = z.object({ router: z.string(), publicKey: z.string(), configFile: z.string() });
+
+export const routerRotateSchema = z.object({ router: z.string(), publicKey: z.string(), credsFile: z.string() });
+export const routersRetireSchema = z.object({
+  router: z.string(),
+  /** False while a NATS server may lack the revocation. */
+  retired: z.boolean(),
+  /** Null with --keep-key. */
+  revocation: z.object(appliedFields).nullable(),
+});
+export const keyChecksSchema = z.object({ findings: z.array(findingSchema), mayRun: z.boolean() });
+export const authPushSchema = z.object({
+  ...appliedFields,
+  /** Number of keys that routers had replaced, and that are revoked now; null if the model could not be read. */
+  replacedKeys: z.int().nullable(),
+});
+export const authSetSchema = z.object({ reloadCommand: z.string().nullable() });
+const leafFields = { name: z.string(), host: z.string(), port: z.int(), routers: z.array(z.string()) };
+export const authLeafSchema = z.object({ ...leafFields, folder: z.string() });
+export const authLeafDropSchema = z.object({ name: z.string(), ...appliedFields });
 
 export const authInitSchema = z.object({
   directory: z.string(),
@@ -272,12 +293,15 @@ export const authAddSchema = z.object({
   name: z.string(),
   access: accessSchema.nullable(),
   publicKey: z.string(),
-  /** Null if the key was made elsewhere. */
+  /** In operator mode, a creds file. Null if the key was made elsewhere. */
   seedFile: z.string().nullable(),
+  /** In operator mode, the JWT for a key that was made elsewhere. */
+  jwtFile: z.string().optional(),
   ...appliedFields,
 });
+const revocableSchema = z.enum([...roleSchema.options, 'leaf']);
 export const authRevokeSchema = z.object({
-  role: roleSchema,
+  role: revocableSchema,
   name: z.string(),
   ...appliedFields,
   /** For a router: the result of disabling it in the model. */
@@ -287,12 +311,15 @@ export const authRotateSchema = z.object({
   role: roleSchema,
   name: z.string(),
   publicKey: z.string(),
-  seedFile: z.string(),
+  /** Null only in operator mode, if the controller created the key itself. */
+  seedFile: z.string().nullable(),
   oldKeyIsGood: z.boolean(),
   ...appliedFields,
 });
 export const authListSchema = z.object({
   cluster: z.string(),
+  mode: z.enum(['static', 'operator']),
+  leaves: z.array(z.looseObject(leafFields)),
   hosts: z.array(z.string()),
   identities: z.array(
     z.looseObject({
@@ -305,7 +332,9 @@ export const authListSchema = z.object({
       createdAt: z.number(),
     }),
   ),
-  revoked: z.array(z.looseObject({ role: roleSchema, name: z.string(), publicKey: z.string(), revokedAt: z.number() })),
+  revoked: z.array(
+    z.looseObject({ role: revocableSchema, name: z.string(), publicKey: z.string(), revokedAt: z.number() }),
+  ),
   enrolments: z.array(z.object({ router: z.string(), expiresAt: z.number() })),
 });
 export const authEnrolSchema = z.object({
@@ -320,6 +349,8 @@ export const authCertificateSchema = z.object({
   /** Number of days for which the certificate is valid. */
   days: z.int(),
   certificate: z.string(),
+  /** In operator mode, the folders of hosts and leaf nodes that hold a new certificate. */
+  folders: z.array(z.string()).optional(),
   reload: reloadSchema,
 });
 

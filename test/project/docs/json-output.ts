@@ -209,6 +209,8 @@ const written: JsonOutput = {
 };
 const watched = 'With `--watch`: one object a line.';
 
+const keyChecks = { 'dry-run': local.keyChecksSchema };
+
 /** Outputs by the words of the command. */
 export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   status: { schema: statusSchema, source: 'statusSchema', note: watched },
@@ -299,8 +301,17 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'router enrol': { schema: local.routerEnrolSchema, source: 'routerEnrolSchema' },
   'auth init': { schema: local.authInitSchema, source: 'authInitSchema' },
   'auth add': { schema: local.authAddSchema, source: 'authAddSchema' },
-  'auth revoke': { schema: local.authRevokeSchema, source: 'authRevokeSchema' },
-  'auth rotate': { schema: local.authRotateSchema, source: 'authRotateSchema' },
+  'auth revoke': { schema: local.authRevokeSchema, source: 'authRevokeSchema', withFlag: keyChecks },
+  'auth rotate': { schema: local.authRotateSchema, source: 'authRotateSchema', withFlag: keyChecks },
+  'auth push': { schema: local.authPushSchema, source: 'authPushSchema' },
+  'auth set': { schema: local.authSetSchema, source: 'authSetSchema' },
+  'auth leaf': {
+    schema: local.authLeafSchema,
+    source: 'authLeafSchema',
+    withFlag: { 'drop-old': local.authLeafDropSchema },
+  },
+  'router rotate': { schema: local.routerRotateSchema, source: 'routerRotateSchema' },
+  'routers retire': { schema: local.routersRetireSchema, source: 'routersRetireSchema', withFlag: keyChecks },
   'auth list': { schema: local.authListSchema, source: 'authListSchema' },
   'auth enrol': { schema: local.authEnrolSchema, source: 'authEnrolSchema' },
   'auth certificate': { schema: local.authCertificateSchema, source: 'authCertificateSchema' },
