@@ -111,12 +111,18 @@ export class LostHistory {
     this.#looking = true;
     try {
       const isDue = hasListened && !mustWait() && (this.#isReloading || this.#isComparisonDue(now));
-      if (isDue || this.#claims().some((claim) => this.contentsOf(claim) === 'checking')) await this.#compare();
+      if (isDue || this.#claims().some((claim) => this.#isChecked(claim))) await this.#compare();
       else this.#arrival.end();
       if (!hasListened) return;
+      const isAnyDiverged = this.#objections().length > 0 || this.#differing().length > 0;
       // A deposed leader may itself be behind the routers without knowing it.
-      if (this.#objections().length > 0 || this.#differing().length > 0) await barrier();
-      if (this.#stopLooking !== undefined) await this.#decide(now);
+      if (isAnyDiverged) await barrier();
+      if (this.#stopLooking === undefined) return;
+      if (isAnyDiverged) await this.#decide(now);
+      else {
+        this.#diverged.stop();
+        this.#isReloading = false;
+      }
     } catch {
       // Without a quorum nothing can be decided; the next look tries again.
     } finally {
@@ -141,6 +147,10 @@ export class LostHistory {
     this.#isReloading = this.#diverged.reload(ids, now);
   }
 
+  #isChecked(claim: Claim): boolean {
+    return claim.isInherited && this.contentsOf(claim) === 'checking';
+  }
+
   #claims(): readonly Claim[] {
     return [...(this.#options.routers()?.positions() ?? [])];
   }
@@ -151,6 +161,7 @@ export class LostHistory {
 
   /** Routers with other entities than the model had at their position. */
   #differing(): readonly Claim[] {
+    if (!this.#arrival.anyDiffers) return [];
     const held = this.#options.reader.position();
     return this.#claims().filter(
       (claim) => held !== null && !isBeyond(claim.position, held) && this.contentsOf(claim) === 'differs',

@@ -85,6 +85,10 @@ export class RouterArrival {
     return asked?.answer === null && asked.waitMs === askAgainMaxMs ? 'no-reports' : 'open';
   }
 
+  get anyDiffers(): boolean {
+    return this.#different.size > 0;
+  }
+
   /** Releases the copy of the model. */
   end(): void {
     this.#copy = null;
