@@ -12,6 +12,7 @@ export const contexts = [
   'model',
   'entity',
   'changes',
+  'rollout',
   'events',
   'operations',
   'backups',
@@ -35,6 +36,7 @@ export const contextTitles: Readonly<Record<KeyContext, string>> = {
   model: 'In the model',
   entity: 'For an entity',
   changes: 'In changes of the model',
+  rollout: 'In a rollout',
   events: 'In events',
   operations: 'In operations',
   backups: 'In backups',
@@ -80,6 +82,7 @@ export type Action =
   | 'edit'
   | 'changes'
   | 'undo'
+  | 'rollout'
   | 'overwrite'
   | 'entities'
   | 'window'
@@ -148,6 +151,10 @@ export const bindings: readonly Binding[] = [
   bind('entity', 'edit', 'e', 'Edit it; nothing changes until you type its name', 'edit'),
   later(bind('entity', 'changes', 'c', 'Show who changed it, what and when', 'changes')),
   bind('changes', 'undo', 'u', 'Undo the change; nothing changes until you type the name of the cluster', 'undo'),
+  later(bind('changes', 'rollout', 'f', 'Follow the change through the fleet', 'fleet')),
+  later(
+    bind('rollout', 'undo', 'u', 'Undo the change; nothing changes until you type the name of the cluster', 'undo'),
+  ),
   bind('events', 'pause', 'p', 'Pause or resume', 'pause'),
   bind('operations', 'actions', 'a', 'Actions for this operation: cancel or resume it', 'actions'),
   bind('backups', 'actions', 'a', 'Actions for this snapshot: verify or restore it', 'actions'),
@@ -168,6 +175,7 @@ export const bindings: readonly Binding[] = [
   bind('everywhere', 'back', 'esc h left', 'Go back', 'back'),
   bind('everywhere', 'last-screen', '-', 'Go to the previous screen'),
   bind('everywhere', 'copy', 'y', 'Copy the row, or what is shown, to the clipboard'),
+  later(bind('everywhere', 'rollout', 'f', 'Follow the newest change through the fleet')),
   bind('everywhere', 'screen-1', '1', 'Overview'),
   bind('everywhere', 'screen-2', '2', 'Controllers'),
   bind('everywhere', 'screen-3', '3', 'Routers'),

@@ -39,6 +39,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
     ...details,
     [],
     keyLine(viewport.keyOf('undo'), 'undo it, after a preview'),
+    keyLine(viewport.keyOf('rollout'), 'see which routers have applied it'),
   ];
 }
 

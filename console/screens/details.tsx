@@ -54,10 +54,23 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
     headingSpans({ title: view.id, info: [{ text, tone }, ...age], width }),
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(view, width) : []),
+    ...rejectionLines(view, width),
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
     ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
     ...section('Counted since it started', width, counterLines(view.counters, 'router', width)),
+  ];
+}
+
+function rejectionLines({ applied }: RouterView, width: number): readonly Spans[] {
+  if (applied === undefined || applied.rejectedCount === 0) return [];
+  const unlisted = applied.rejectedCount - applied.rejected.length;
+  return [
+    ...applied.rejected.flatMap(({ kind, id, version, reason }) =>
+      sentenceLines(glyphs.bad, `Rejected version ${version} of ${kind} ${id}: ${reason}`, width, 'bad'),
+    ),
+    ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
+    [],
   ];
 }
 
@@ -100,6 +113,11 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
   const since = view.lastContactMs + Math.max(0, facts.now - (routers.readAt ?? facts.now));
   return [
     { name: 'Model', value: routerSync(view).text, tone: routerSync(view).tone },
+    {
+      name: 'Applied',
+      value:
+        view.applied === undefined ? 'its program does not report' : `up to ${formatPosition(view.applied.position)}`,
+    },
     {
       name: 'Position',
       value: `${formatPosition(position)}${behind === null ? '' : `, ${formatCount(behind)} behind the newest change`}`,

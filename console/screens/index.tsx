@@ -31,7 +31,8 @@ import { Metrics } from './metrics.js';
 import { NewController } from './new-controller.js';
 import { Help, Menu, Palette } from './overlays.js';
 import { Overview } from './overview.js';
-import { menuOf, overviewOf, paneOf } from './selectors.js';
+import { RolloutScreen } from './rollout.js';
+import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
 import { OperationScreen, Preparing, Workflow } from './workflow.js';
 
 export function Screens({ state }: { readonly state: State }) {
@@ -112,6 +113,15 @@ function Screen({ state }: { readonly state: State }) {
       return <Changes pane={paneOf(state, 'changes')} changes={state.changes} />;
     case 'past-change':
       return <PastChangeScreen change={place.change} />;
+    case 'rollout':
+      return (
+        <RolloutScreen
+          pane={paneOf(state, 'rollout')}
+          rollout={state.rollout}
+          what={followedChange(state)}
+          routers={state.routers}
+        />
+      );
     case 'events':
       return <Events pane={paneOf(state, 'events')} events={state.events} />;
     case 'event':

@@ -1,6 +1,7 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messaging/health/members.js';
+import { isRejecting } from '../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
 import type { Mend } from '../state/actions/quick-fixes.js';
 import type { LastIncident } from '../state/data/history.js';
@@ -199,7 +200,7 @@ export function routersInfo(facts: Facts, { views, readAt, error }: RouterData):
       ? []
       : [{ text: `${formatCount(routers.online)} of ${formatCount(routers.known)} online`, tone: 'dim' }];
   }
-  const { online, inSync, refused } = countRouters(views);
+  const { online, inSync, refused, rejecting } = countRouters(views);
   const well = online === views.length && inSync === views.length;
   const counts: Span[] = [
     {
@@ -208,6 +209,7 @@ export function routersInfo(facts: Facts, { views, readAt, error }: RouterData):
     },
   ];
   if (refused > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(refused)} refused`, tone: 'bad' });
+  if (rejecting > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(rejecting)} rejecting`, tone: 'bad' });
   return [...counts, ...ageSpans(facts, readAt, error?.message ?? null)];
 }
 
@@ -215,6 +217,7 @@ interface RouterCounts {
   readonly online: number;
   readonly inSync: number;
   readonly refused: number;
+  readonly rejecting: number;
 }
 
 /** Caches the counts for each list that was read, so that they are not repeated for every frame. */
@@ -227,6 +230,7 @@ function countRouters(views: RouterData['views']): RouterCounts {
     online: views.filter((view) => view.online).length,
     inSync: views.filter((view) => view.inSync).length,
     refused: views.filter((view) => view.refused !== null).length,
+    rejecting: views.filter(isRejecting).length,
   };
   routerCounts.set(views, counts);
   return counts;

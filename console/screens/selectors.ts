@@ -1,4 +1,6 @@
 /** Selects from the state what the screens with lists, the overview and the menus show. */
+import { formatPosition, type Position } from '../../messaging/position.js';
+import { changeText } from '../presentation/past-changes.js';
 import { mendsOf } from '../state/actions/quick-fixes.js';
 import { findCommand } from '../state/commands/index.js';
 import { lastIncidentOf, rowOfIncident } from '../state/data/history.js';
@@ -46,6 +48,21 @@ export function overviewOf(state: State): OverviewData {
 
 export function menuOf(state: State, items: readonly MenuItem[]): readonly MenuEntry[] {
   return items.map(({ command: id, digit }) => ({ id, digit, command: findCommand(state, id) }));
+}
+
+/** What the change of the rollout did; empty if the console has neither listed nor heard it. */
+export function followedChange({ rollout, changes, history }: State): string {
+  const position = rollout.value?.position ?? rollout.of;
+  const isFollowed = (other: Position): boolean => formatPosition(other) === formatPosition(position);
+  const listed = changes.rows.find((row) => isFollowed(row.position));
+  if (listed !== undefined) return changeText(listed);
+  const event = history.frequent.find(
+    (row) => row.event.namespace === 'entityChange' && isFollowed(row.event.position),
+  )?.event;
+  const entity = event?.namespace === 'entityChange' ? (event.finalState ?? event.initialState) : undefined;
+  return entity == null || event?.namespace !== 'entityChange'
+    ? ''
+    : `${event.eventType} ${entity.kind} ${entity.name}`;
 }
 
 /** Details of the selected row. */

@@ -85,6 +85,9 @@ export function listRows(state: State, name: ListName): number {
   return roomOf(state, name) - (details === 0 ? 0 : details + gap);
 }
 
+/** Rows above the heading of a list: the tabs of the kinds, or the summary of a rollout. */
+export const rowsAbove: Readonly<Partial<Record<ListName, number>>> = { model: 2, rollout: 4 };
+
 function roomOf(state: State, name: ListName): number {
   const body = bodyRows(state);
   switch (name) {
@@ -94,8 +97,6 @@ function roomOf(state: State, name: ListName): number {
       return Math.max(1, overviewLayoutOf(state).routers);
     case 'overview.events':
       return Math.max(1, overviewLayoutOf(state).events);
-    case 'model':
-      return Math.max(1, body - 4);
     case 'backups':
       return schedulesRows(state);
     case 'snapshots':
@@ -108,7 +109,9 @@ function roomOf(state: State, name: ListName): number {
     case 'contexts':
     case 'history':
     case 'incidents':
-      return Math.max(1, body - 2);
+    case 'model':
+    case 'rollout':
+      return Math.max(1, body - headed - (rowsAbove[name] ?? 0));
   }
 }
 

@@ -35,6 +35,14 @@ export const routersPollMs = 1_000;
 export const routersPollMsPerRouter = 1;
 /** Short enough that a list never becomes old enough to show its age. */
 export const modelPollMs = 1_500;
+/** While routers are still applying a change, and afterwards. */
+export const rolloutPollMs = 400;
+export const rolloutSettledPollMs = 1_000;
+export const rejectionsPollMs = 2_000;
+/** A selector makes the console read every entity of a kind. Each one lengthens the pause before the next reading. */
+export const modelPollMsPerEntity = 0.3;
+/** Tags that the palette offers as columns. */
+export const tagColumnsOfferedMax = 50;
 export const operationsPollMs = 5_000;
 /** An operation without news for this time is requested from the leader. */
 export const operationSilentMs = 2_000;

@@ -14,6 +14,8 @@ import type { ClusterLook, ContextView } from './clusters.js';
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
 export type Request =
   | { readonly verb: 'routers.list'; readonly params: ApiParams<'routers.list'> }
+  | { readonly verb: 'routers.rollout'; readonly params: ApiParams<'routers.rollout'> }
+  | { readonly verb: 'routers.rejections'; readonly params: ApiParams<'routers.rejections'> }
   | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
   | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
   | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }

@@ -12,6 +12,7 @@ import { pollHistory, takeHistory } from './data/history.js';
 import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
 import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
 import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js';
+import { pollRejections, pollRollout, takeRejections, takeRollout } from './data/rollout.js';
 import { pollRouters, takeRouters } from './data/routers.js';
 import {
   onRestoreFileRead,
@@ -84,6 +85,10 @@ function answer(state: State, message: Answer): Step<State> {
   switch (message.verb) {
     case 'routers.list':
       return takeRouters(state, message);
+    case 'routers.rollout':
+      return [takeRollout(state, message), []];
+    case 'routers.rejections':
+      return [takeRejections(state, message), []];
     case 'history.list':
       return [withPastEvents(takeHistory(state, message), message), []];
     case 'metrics.recent':
@@ -145,6 +150,8 @@ function tick(given: State, now: number): Step<State> {
 
 const polls: readonly ((state: State) => Step<State>)[] = [
   pollRouters,
+  pollRollout,
+  pollRejections,
   pollHistory,
   pollPastMetrics,
   pollOperations,

@@ -12,6 +12,7 @@ import type {
   SnapshotView,
   WireError,
 } from '../../messaging/index.js';
+import type { Rejections, Rollout } from '../../messaging/schemas/rollout.js';
 import { defaultKeymap, type Keymap } from '../keys.js';
 import type { ColorDepth, Level, ThemeName } from '../theme.js';
 import type { ContextRow, Origin } from './clusters.js';
@@ -34,6 +35,16 @@ export interface RouterData extends Poll {
   readonly views: readonly RouterView[];
   /** Pages of the current reading. */
   readonly pages: readonly RouterView[];
+}
+
+export interface RolloutData extends Poll {
+  /** The change that is followed; null: whichever is the newest. */
+  readonly of: Position | null;
+  readonly value: Rollout | null;
+}
+
+export interface RejectionData extends Poll {
+  readonly entities: Rejections['entities'];
 }
 
 export interface EventRow {
@@ -93,10 +104,12 @@ export interface ModelData extends Poll {
   readonly kind: string;
   /** The part of the filter that the controllers apply. */
   readonly filter: string;
+  /** The selectors of the filter, which the console applies while it reads. */
+  readonly selectors: readonly string[];
   readonly entities: readonly Entity[];
   readonly position: Position | null;
   /** Pages of the current reading; its number distinguishes late answers. */
-  readonly reading: { readonly number: number; readonly pages: readonly Entity[] } | null;
+  readonly reading: { readonly number: number; readonly pages: readonly Entity[]; readonly read: number } | null;
   /** The controllers hold more entities than the console loads. */
   readonly more: boolean;
 }
@@ -151,6 +164,7 @@ export const listNames = [
   'contexts',
   'history',
   'incidents',
+  'rollout',
 ] as const;
 export type ListName = (typeof listNames)[number];
 
@@ -177,6 +191,8 @@ export type Place =
   /** Past changes of the model, or of one entity. */
   | { readonly screen: 'changes'; readonly of: ChangesOf }
   | { readonly screen: 'past-change'; readonly change: PastChange }
+  /** The way of a change through the fleet; null: of the newest change. */
+  | { readonly screen: 'rollout'; readonly of: Position | null }
   | { readonly screen: 'events' }
   | { readonly screen: 'event'; readonly key: string; readonly row: EventRow }
   | { readonly screen: 'operations' }
@@ -213,6 +229,8 @@ export interface View {
   readonly metricsOf: string | null;
   /** Index of the charts' time span. */
   readonly metricsWindow: number;
+  /** For each kind, the tags that the list of entities shows as columns. */
+  readonly tagColumns: ReadonlyMap<string, readonly string[]>;
   /** The panel of the overview with the cursor. */
   readonly panel: 'members' | 'routers' | 'events';
   /** Commands typed into the palette, newest last. */
@@ -241,6 +259,8 @@ export interface State {
   readonly connection: Connection;
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly routers: RouterData;
+  readonly rollout: RolloutData;
+  readonly rejections: RejectionData;
   readonly events: EventData;
   readonly history: HistoryData;
   readonly pastMetrics: PastMetrics;
@@ -290,6 +310,8 @@ export function initialState({
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
     routers: { ...unread, views: [], pages: [] },
+    rollout: { ...unread, of: null, value: null },
+    rejections: { ...unread, entities: [] },
     events: {
       rows: [],
       heard: 0,
@@ -301,7 +323,16 @@ export function initialState({
     history: { ...unread, rare: [], frequent: [], keptSince: null, completeSince: 0, isPartial: false },
     pastMetrics: { ...unread, settled: [] },
     operations: { ...unread, byId: new Map() },
-    model: { ...unread, kind: 'router', filter: '', entities: [], position: null, reading: null, more: false },
+    model: {
+      ...unread,
+      kind: 'router',
+      filter: '',
+      selectors: [],
+      entities: [],
+      position: null,
+      reading: null,
+      more: false,
+    },
     entity: unreadEntity,
     changes: unreadChanges,
     snapshots: { ...unread, byNode: new Map() },
@@ -309,28 +340,15 @@ export function initialState({
     view: {
       places: [{ screen: 'overview' }],
       last: null,
-      lists: {
-        'overview.members': untouchedList,
-        'overview.routers': untouchedList,
-        'overview.events': untouchedList,
-        members: untouchedList,
-        routers: untouchedList,
-        model: untouchedList,
-        changes: untouchedList,
-        events: untouchedList,
-        operations: untouchedList,
-        backups: untouchedList,
-        snapshots: untouchedList,
-        contexts: untouchedList,
-        history: untouchedList,
-        incidents: untouchedList,
-      },
+      // The keys are exactly the names of the lists.
+      lists: Object.fromEntries(listNames.map((name) => [name, untouchedList])) as View['lists'],
       scroll: 0,
       overlay: null,
       prompt: null,
       flash: null,
       metricsOf: null,
       metricsWindow: 1,
+      tagColumns: new Map(),
       panel: 'members',
       history,
     },

@@ -12,6 +12,8 @@ export interface Reason {
   readonly node: string | null;
   /** The operation concerned. */
   readonly operation?: string;
+  /** Position of the change of the model that is concerned, such as `r42@3`. */
+  readonly change?: string;
   /** When the alarm was raised, in milliseconds since 1970 by the controller's clock, where one reports it. */
   readonly since?: number | null;
 }

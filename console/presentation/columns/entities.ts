@@ -1,23 +1,54 @@
 /** Columns of the table of entities. */
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatTime } from '../format.js';
-import { type Column, numberCell } from './column.js';
+import { labelOf } from '../selector.js';
+import { type Column, none, numberCell } from './column.js';
 
-export const entityColumns: readonly Column<Entity>[] = [
-  {
-    key: 'name',
-    title: 'Name',
+/** The columns for entities of one kind. The columns of `tags` follow the name, and are the last to be left out. */
+export function entityColumns(kind: string, tags: readonly string[]): readonly Column<Entity>[] {
+  const type = kind === 'config' ? [labelColumn('spec.type', 'Type', 1)] : [];
+  return [
+    nameColumn,
+    ...type,
+    ...tags.map((tag, at) => labelColumn(tag, tag, at + 1)),
+    ...otherColumns(type.length + tags.length),
+  ];
+}
+
+function labelColumn(name: string, title: string, dropOrder: number): Column<Entity> {
+  return {
+    key: `tag:${name}`,
+    title,
     names: true,
-    width: 18,
-    widthMax: 40,
-    cell: (row) => ({ text: row.name, tone: 'strong' }),
-    by: (row) => row.name,
-  },
+    width: 10,
+    widthMax: 32,
+    dropOrder,
+    cell: (row) => {
+      const text = labelOf(row, name);
+      return text === '' ? none : { text };
+    },
+    by: (row) => labelOf(row, name),
+  };
+}
+
+const nameColumn: Column<Entity> = {
+  key: 'name',
+  title: 'Name',
+  names: true,
+  width: 18,
+  widthMax: 40,
+  cell: (row) => ({ text: row.name, tone: 'strong' }),
+  by: (row) => row.name,
+};
+
+/** `added`: the number of columns that stay when these are left out. */
+const otherColumns = (added: number): readonly Column<Entity>[] => [
   {
     key: 'id',
     title: 'Id',
     names: true,
     width: 16,
+    dropOrder: added === 0 ? undefined : added + 1,
     widthMax: 40,
     cell: (row) => ({ text: row.id }),
     by: (row) => row.id,
@@ -34,7 +65,7 @@ export const entityColumns: readonly Column<Entity>[] = [
     key: 'updated',
     title: 'Updated',
     width: 19,
-    dropOrder: 1,
+    dropOrder: added + 2,
     cell: (row) => ({ text: formatTime(row.updatedAt), tone: 'dim' }),
     by: (row) => row.updatedAt,
   },
@@ -43,7 +74,7 @@ export const entityColumns: readonly Column<Entity>[] = [
     title: 'Tags',
     width: 12,
     widthMax: 60,
-    dropOrder: 2,
+    dropOrder: added + 3,
     cell: (row) => ({
       text: Object.entries(row.tags)
         .map(([key, value]) => `${key}=${value}`)

@@ -2,7 +2,9 @@
 import { staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
+import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { Level } from '../../theme.js';
 import { formatAge, formatDuration } from '../format.js';
 import { type Cell, type Column, type Columns, none, numberCell, stateCell } from './column.js';
 
@@ -42,6 +44,34 @@ export function routerSync(router: RouterView): Cell {
   if (router.position === null) return stateCell('info', 'empty', 'dim');
   // The position of an offline router is unknown.
   return router.online ? stateCell('warn', 'behind') : stateCell('info', 'unknown', 'dim');
+}
+
+/** Only what a router has confirmed gets the glyph for success. */
+export const applyLevels = {
+  applied: 'ok',
+  received: 'info',
+  pending: 'warn',
+  rejected: 'bad',
+} as const satisfies Record<ApplyState, Level>;
+
+/** What the router's program has done with the model. That is unknown while the router is offline. */
+export function routerApplied(router: RouterView): Cell {
+  if (!router.online) return none;
+  const reported = applyStateOf(router);
+  const state = reported === 'received' && !router.inSync ? 'pending' : reported;
+  return stateCell(applyLevels[state], state, state === 'received' ? 'dim' : undefined);
+}
+
+export function isRejecting(router: RouterView): boolean {
+  return router.online && applyStateOf(router) === 'rejected';
+}
+
+/** The newest rejection, such as `config web: port 8443 is in use (and 2 more)`; empty if there is none. */
+export function rejectionText({ applied }: RouterView): string {
+  const [newest] = applied?.rejected ?? [];
+  if (applied === undefined || newest === undefined) return '';
+  const more = applied.rejectedCount > 1 ? ` (and ${applied.rejectedCount - 1} more)` : '';
+  return `${newest.kind} ${newest.id}: ${newest.reason}${more}`;
 }
 
 /** Scripts get `unknown` for every offline router that is not in sync. */
@@ -86,6 +116,21 @@ export const routerColumns = {
     width: 10,
     cell: (row, reading) => asRead(reading, { ...routerSync(row), plain: syncWord(row) }),
     by: (row) => routerSync(row).text,
+  },
+  applied: {
+    key: 'applied',
+    title: 'Changes',
+    width: 10,
+    cell: (row, reading) => asRead(reading, routerApplied(row)),
+    by: (row) => routerApplied(row).text,
+  },
+  rejected: {
+    key: 'rejected',
+    title: 'Rejected',
+    width: 10,
+    widthMax: 120,
+    dropOrder: 1,
+    cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
   },
   position: {
     key: 'position',

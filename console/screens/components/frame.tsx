@@ -34,10 +34,7 @@ export function Frame({ state, children }: { readonly state: State; readonly chi
         </Box>
       </Box>
       <Flash state={state} />
-      <Line
-        spans={state.view.prompt === null ? footerSpans(state) : promptSpans(state.view.prompt.input)}
-        width={columns}
-      />
+      <Line spans={state.view.prompt === null ? footerSpans(state) : promptSpans(state.view.prompt)} width={columns} />
     </Box>
   );
 }
@@ -136,11 +133,12 @@ export function inputSpans(input: TextInput): Spans {
   ];
 }
 
-function promptSpans(input: TextInput): Spans {
+function promptSpans({ input, list }: NonNullable<State['view']['prompt']>): Spans {
+  const forms = list === 'model' ? '!word, tag=value, #attribute' : '!word excludes';
   return [
     { text: ' /', tone: 'key' },
     ...inputSpans(input),
-    { text: '   enter applies, esc cancels, !word excludes', tone: 'dim' },
+    { text: `   enter applies, esc cancels, ${forms}`, tone: 'dim' },
   ];
 }
 

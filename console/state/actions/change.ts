@@ -6,6 +6,7 @@
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { keysIn } from '../../keys.js';
 import { quotedConfirmation } from '../../presentation/confirmation.js';
 import { entityYaml, fieldChanges, parseDocuments, patchOf } from '../../presentation/entity-document.js';
 import { clean } from '../../presentation/text.js';
@@ -41,12 +42,21 @@ export function beginUpdate(state: State, entity: Entity): Step<State> {
   return begin(state, { aim: 'update', entityKind: entity.kind, base: entity, text: entityYaml(entity) });
 }
 
+/** Outlines of the kinds whose fields are required. */
+const specOutlines: ReadonlyMap<string, string> = new Map([
+  ['config', 'spec:\n  # The name of a config type.\n  type: \n  data: {}\n'],
+  [
+    'configType',
+    'spec:\n  # A JSON Schema. It cannot be changed later.\n  schema:\n    type: object\n    properties: {}\n',
+  ],
+]);
+
 export function beginCreate(state: State, kind: string): Step<State> {
   return begin(state, {
     aim: 'create',
     entityKind: kind,
     base: null,
-    text: `kind: ${kind}\nname: \ntags: {}\nspec: {}\n`,
+    text: `kind: ${kind}\nname: \ntags: {}\n${specOutlines.get(kind) ?? 'spec: {}\n'}`,
   });
 }
 
@@ -175,7 +185,10 @@ export function takeWritten(state: State, answer: Written): Step<State> {
   const closed = withView(state, { overlay: null });
   const sentence = `${entity.kind} ${entity.name} ${doneWords[dialog.aim]} in ${clusterText(state)}, version ${entity.version}.`;
   const [read, effects] = readAgain(closed);
-  return flashed(read, 'ok', sentence, effects);
+  const key = keysIn(state.keymap, ['everywhere'], ['rollout']);
+  const hint =
+    state.routers.views.length === 0 || key === '' ? '' : `Press ${key} to follow the change through the fleet.`;
+  return [flash(read, 'ok', sentence, hint), effects];
 }
 
 function readAgain(state: State): Step<State> {

@@ -3,6 +3,7 @@
 import { mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
 import { withOperation } from '../../presentation/operation-reasons.js';
+import { rejectingRouters, withRejections } from '../../presentation/rejections.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
 import type { State } from '../state.js';
@@ -18,10 +19,13 @@ export interface Mend {
 /** Number of commands that get a digit key in the menu. */
 export const mendsMax = 9;
 
-/** Reasons from the cluster's health, and operations that are running or have failed. */
+/** Reasons from the cluster's health, changes that routers reject, and operations that are running or have failed. */
 export function reasonsOf(state: State): readonly Reason[] {
   const { reasons } = healthOf(state);
-  return state.connection.up ? withOperation(reasons, operationsOf(state)[0], state.now) : reasons;
+  if (!state.connection.up) return reasons;
+  const rejections = { rejecting: rejectingRouters(state), entities: state.rejections.entities };
+  const found = withRejections(reasons, rejections, (change) => `:undo ${change}`);
+  return withOperation(found, operationsOf(state)[0], state.now);
 }
 
 /** Remedies in the order of the reasons, worst first. */
@@ -42,8 +46,10 @@ export function mendCommands(state: State): readonly string[] {
   return [...new Set(commands)];
 }
 
-function commandFor(state: State, { code, node, operation }: Reason): string | null {
+function commandFor(state: State, { code, node, operation, change }: Reason): string | null {
   switch (code) {
+    case 'change-rejected':
+      return change === undefined ? 'routers' : `undo ${change}`;
     case 'operation-running':
       return `watch ${operation}`;
     case 'operation-failed':

@@ -1,5 +1,5 @@
-import { formatPosition } from '../../../messaging/position.js';
-import type { PastChange, UndoPlan } from '../../../messaging/schemas/changes.js';
+import { formatPosition, type Position } from '../../../messaging/position.js';
+import type { UndoPlan } from '../../../messaging/schemas/changes.js';
 import type { Action } from '../../keys.js';
 import { countsText } from '../../presentation/past-changes.js';
 import { clusterText } from '../data/contexts.js';
@@ -26,12 +26,10 @@ export function mayOverwrite({ phase }: UndoOverlay): boolean {
   );
 }
 
-export function beginUndo(state: State, change: PastChange): Step<State> {
+export function beginUndo(state: State, change: Position, only: boolean): Step<State> {
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  // The list of one entity shows what happened to it; the rest of the command may be right.
-  const only = state.changes.of !== null;
-  return plan(state, { change: formatPosition(change.position), only, overwrite: 0 });
+  return plan(state, { change: formatPosition(change), only, overwrite: 0 });
 }
 
 function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {

@@ -8,6 +8,7 @@ import { modelCommands } from './model.js';
 import { operationCommands } from './operations.js';
 import { placeCommands } from './places.js';
 import { snapshotCommands } from './snapshots.js';
+import { tagColumnCommands } from './tag-columns.js';
 import { viewCommands } from './view.js';
 
 export function commandsOf(state: State): readonly Command[] {
@@ -18,6 +19,7 @@ export function commandsOf(state: State): readonly Command[] {
     ...placeCommands(state),
     ...modelCommands(state),
     ...viewCommands(state),
+    ...tagColumnCommands(state),
   ];
 }
 

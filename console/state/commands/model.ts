@@ -1,5 +1,5 @@
 /** Commands that change, export and look back on the model. */
-import { formatPosition } from '../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { clockStamp } from '../../presentation/format.js';
@@ -45,9 +45,49 @@ function pastChangeHere(state: State): PastChange | null {
   return place.screen === 'changes' ? selectedRow(state, 'changes') : null;
 }
 
-export function undoHere(state: State): Step<State> {
+/** Opens the rollout of the change under the cursor, or of the one whose screen is open; elsewhere that of the newest change. */
+export function openRollout(state: State): Step<State> {
+  return open(state, { screen: 'rollout', of: pastChangeHere(state)?.position ?? null });
+}
+
+interface Undoable {
+  readonly position: Position;
+  readonly title: string;
+  /** Only the change of one entity, not the rest of its command. */
+  readonly only: boolean;
+}
+
+function undoableHere(state: State): Undoable | null {
+  const followed = placeOf(state).screen === 'rollout' ? state.rollout.value?.position : undefined;
+  if (followed !== undefined)
+    return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
   const change = pastChangeHere(state);
-  return change === null ? flashed(state, 'info', 'There is no change here.') : beginUndo(state, change);
+  // The list of one entity shows what happened to it; the rest of the command may be right.
+  return change && { position: change.position, title: changeText(change), only: state.changes.of !== null };
+}
+
+export function undoHere(state: State): Step<State> {
+  const here = undoableHere(state);
+  return here === null
+    ? flashed(state, 'info', 'There is no change here.')
+    : beginUndo(state, here.position, here.only);
+}
+
+/** The change on the screen, and the changes that routers reject. */
+function undoCommands(state: State): readonly Command[] {
+  const rejected = state.rejections.entities.flatMap(({ kind, name, change }) =>
+    change === null ? [] : [{ position: change, title: `the rejected change of ${kind} ${name}`, only: false }],
+  );
+  const byId = new Map<string, Command>();
+  for (const { position, title, only } of [undoableHere(state) ?? [], rejected].flat()) {
+    const id = `undo ${formatPosition(position)}`;
+    if (!byId.has(id))
+      byId.set(
+        id,
+        changing(id, `Undo: ${title}`, 'back', barredBy(state), (now) => beginUndo(now, position, only)),
+      );
+  }
+  return [...byId.values()];
 }
 
 function exportModel(state: State): Step<State> {
@@ -94,8 +134,8 @@ export function modelCommands(state: State): readonly Command[] {
             (now) => beginDelete(now, entity),
           ),
         ];
-  const change = pastChangeHere(state);
   const past = [
+    plain('rollout', 'Follow a change through the fleet', 'routers applied rejected', openRollout),
     plain('changes', 'Changes of the model: who, what and when', 'history undo audit', (now) => showChanges(now, null)),
     ...(entity === null
       ? []
@@ -107,13 +147,7 @@ export function modelCommands(state: State): readonly Command[] {
             (now) => showChanges(now, entity),
           ),
         ]),
-    ...(change === null
-      ? []
-      : [
-          changing(`undo ${formatPosition(change.position)}`, `Undo: ${changeText(change)}`, 'back', blocked, (now) =>
-            beginUndo(now, change),
-          ),
-        ]),
+    ...undoCommands(state),
   ];
   const creates = kindsOf(state).map(({ kind }) =>
     changing(`create ${kind}`, `Create a new ${kind}`, 'add entity', blocked, (now) => beginCreate(now, kind)),

@@ -1,8 +1,9 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
 import { type ThemeName, themeNames } from '../../theme.js';
 import { mendCommands } from '../actions/quick-fixes.js';
+import { filterModel } from '../data/model-data.js';
 import { flashed, listOf } from '../input/navigation.js';
-import { tableOf } from '../lists/rows.js';
+import { columnsOf } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { type State, withView } from '../state.js';
 import { type Command, plain } from './command.js';
@@ -44,9 +45,8 @@ export function viewCommands(state: State): readonly Command[] {
   ];
   if (list !== null) {
     const { filter } = state.view.lists[list];
-    if (filter !== '')
-      commands.push(plain('clear filter', 'Clear the filter', 'all', (now) => [setFilter(now, ''), []]));
-    for (const column of tableOf(list).columns) {
+    if (filter !== '') commands.push(plain('clear filter', 'Clear the filter', 'all', (now) => applyFilter(now, '')));
+    for (const column of columnsOf(state, list)) {
       if (column.by === undefined) continue;
       commands.push(
         plain(`sort ${column.key}`, `Sort by ${column.title}`, 'order', (now) => [setSort(now, column.key), []]),
@@ -65,6 +65,12 @@ export function setFilter(state: State, filter: string): State {
   const list = listOf(state);
   if (list === null) return state;
   return withView(state, { lists: { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } } });
+}
+
+/** The model may be larger than the loaded list, so it is read again with the filter. */
+export function applyFilter(state: State, filter: string): Step<State> {
+  const narrowed = setFilter(state, filter);
+  return listOf(state) === 'model' ? filterModel(narrowed, filter) : [narrowed, []];
 }
 
 function setSort(state: State, column: string): State {

@@ -5,12 +5,13 @@
 import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../messaging/schemas/model.js';
 import { byText, formatCount } from '../../presentation/format.js';
-import { entitiesMax, entitiesPageLimit, modelPollMs } from '../limits.js';
+import { entitiesMax, entitiesPageLimit, modelPollMs, modelPollMsPerEntity } from '../limits.js';
+import { selected, splitFilter } from '../lists/search.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
 import { type ModelData, mayAsk, placeOf, type State } from '../state.js';
 
-const wellKnownKinds = ['router', 'service', 'identity', 'policy'];
+const wellKnownKinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'];
 
 export interface KindCount {
   readonly kind: string;
@@ -52,7 +53,7 @@ export function pollModel(state: State): Step<State> {
 export function readModel(state: State): Step<State> {
   const number = state.count + 1;
   const { kind, filter } = state.model;
-  const reading = withModel({ ...state, count: number }, { pending: 1, reading: { number, pages: [] } });
+  const reading = withModel({ ...state, count: number }, { pending: 1, reading: { number, pages: [], read: 0 } });
   const params = { kind, limit: entitiesPageLimit, ...(filter === '' ? {} : { filter }) };
   return [reading, [pollRequest({ verb: 'model.list', number, params })]];
 }
@@ -63,12 +64,17 @@ export function kindTabText({ kind, count }: KindCount): string {
 }
 
 export function chooseKind(state: State, kind: string): Step<State> {
-  return readModel(withModel(state, { ...unread, kind, filter: '', entities: [], position: null, more: false }));
+  return readModel(
+    withModel(state, { ...unread, kind, filter: '', selectors: [], entities: [], position: null, more: false }),
+  );
 }
 
-export function filterModel(state: State, filter: string): Step<State> {
-  if (filter === state.model.filter) return [state, []];
-  return readModel(withModel(state, { filter, readAt: null, entities: [], notBefore: 0 }));
+/** The controllers search for the first plain word of the operator's filter, and its selectors are applied to each page. */
+export function filterModel(state: State, typed: string): Step<State> {
+  const { selectors, words } = splitFilter(typed);
+  const filter = words.find((word) => !word.startsWith('!')) ?? '';
+  if (filter === state.model.filter && selectors.join(' ') === state.model.selectors.join(' ')) return [state, []];
+  return readModel(withModel(state, { filter, selectors, readAt: null, entities: [], notBefore: 0 }));
 }
 
 /** Pages may overlap if the list changed between them: the later entry wins. */
@@ -83,15 +89,16 @@ export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'mod
   if (!answer.outcome.ok)
     return [withModel(state, failed({ ...state.model, reading: null }, state.now, answer.outcome.error)), []];
   const { entities, position, more } = answer.outcome.value;
-  const pages = [...reading.pages, ...entities].slice(0, entitiesMax);
+  const pages = [...reading.pages, ...selected(entities, state.model.selectors)].slice(0, entitiesMax);
+  const read = reading.read + entities.length;
   const after = entities.at(-1)?.id;
   if (more && after !== undefined && pages.length < entitiesMax) {
     const request = { ...answer.request, params: { ...answer.request.params, after } };
-    return [withModel(state, { reading: { ...reading, pages } }), [pollRequest(request)]];
+    return [withModel(state, { reading: { ...reading, pages, read } }), [pollRequest(request)]];
   }
   const sorted = oneEach(pages).toSorted((a, b) => byText(a.name, b.name));
   const model = { ...state.model, reading: null, entities: sorted, position, more };
-  return [withModel(state, answered(model, state.now, modelPollMs)), []];
+  return [withModel(state, answered(model, state.now, Math.max(modelPollMs, read * modelPollMsPerEntity))), []];
 }
 
 export function readEntity(state: State, kind: string, id: string): Step<State> {

@@ -2,10 +2,10 @@
 import { type Action, type KeyContext, keyFor, keysIn } from '../../keys.js';
 import { byText } from '../../presentation/format.js';
 import { mayTypeUndo } from '../actions/undo.js';
-import { editHere, openChanges, undoHere } from '../commands/model.js';
-import { openMends, setFilter, togglePause } from '../commands/view.js';
+import { editHere, openChanges, openRollout, undoHere } from '../commands/model.js';
+import { applyFilter, openMends, setFilter, togglePause } from '../commands/view.js';
 import { windowsMinutes } from '../data/metrics.js';
-import { chooseKind, filterModel, kindsOf } from '../data/model-data.js';
+import { chooseKind, kindsOf } from '../data/model-data.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
 import { copyTextOf } from '../lists/copy.js';
 import { saveRows, toggleMark } from '../lists/marks.js';
@@ -34,6 +34,8 @@ export function contextsOf(state: State): readonly KeyContext[] {
       return ['members', 'text', 'everywhere'];
     case 'model':
       return ['model', 'list', 'everywhere'];
+    case 'rollout':
+      return ['rollout', 'list', 'everywhere'];
     case 'changes':
       return ['changes', 'list', 'everywhere'];
     case 'past-change':
@@ -150,6 +152,8 @@ function onScreen(state: State, action: Action | null): Step<State> {
       return openChanges(state);
     case 'undo':
       return undoHere(state);
+    case 'rollout':
+      return openRollout(state);
     case 'window':
       return [withView(state, { metricsWindow: (state.view.metricsWindow + 1) % windowsMinutes.length }), []];
     case 'pause':
@@ -174,7 +178,7 @@ function backOrClear(state: State): Step<State> {
   if (view.marks.length > 0)
     return [withView(state, { lists: { ...state.view.lists, [list]: { ...view, marks: [] } } }), []];
   if (view.filter === '') return back(state);
-  return list === 'model' ? filterModel(setFilter(state, ''), '') : [setFilter(state, ''), []];
+  return applyFilter(state, '');
 }
 
 /** The next choice for the metrics screen: the leader, whoever that is (null), then each controller. */
@@ -236,7 +240,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
     case 'filter':
       return [withView(state, { prompt: { list, input: inputOf(view.filter), before: view.filter } }), []];
     case 'sort':
-      return put({ ...view, sort: nextSort(list, view.sort), top: 0 });
+      return put({ ...view, sort: nextSort(state, list), top: 0 });
     case 'reverse':
       return view.sort === null
         ? flashed(state, 'info', `Sort by a column first: ${keyHere(state, 'sort')}`)
@@ -254,8 +258,8 @@ function inText(state: State, action: Action): Step<State> {
 type Prompt = NonNullable<View['prompt']>;
 
 function inPrompt(state: State, prompt: Prompt, action: Action | null, text: string): Step<State> {
-  if (action === 'enter') return narrow(withView(state, { prompt: null }), prompt.input.text);
-  if (action === 'back') return narrow(withView(state, { prompt: null }), prompt.before);
+  if (action === 'enter') return applyFilter(withView(state, { prompt: null }), prompt.input.text);
+  if (action === 'back') return applyFilter(withView(state, { prompt: null }), prompt.before);
   const input = edited(prompt.input, action, text);
   return input === null ? [state, []] : typed(state, prompt, input);
 }
@@ -263,11 +267,4 @@ function inPrompt(state: State, prompt: Prompt, action: Action | null, text: str
 /** Applies the filter while it is typed. */
 function typed(state: State, prompt: Prompt, input: TextInput): Step<State> {
   return [setFilter(withView(state, { prompt: { ...prompt, input } }), input.text), []];
-}
-
-/** The model may be larger than the loaded list, so the controllers search for the first plain word of the filter. */
-function narrow(state: State, filter: string): Step<State> {
-  const narrowed = setFilter(state, filter);
-  if (listOf(state) !== 'model') return [narrowed, []];
-  return filterModel(narrowed, filter.split(/\s+/u).find((word) => word !== '' && !word.startsWith('!')) ?? '');
 }

@@ -3,7 +3,7 @@ import type { Action } from '../../keys.js';
 import { cells } from '../../presentation/text.js';
 import { reasonsOf } from '../actions/quick-fixes.js';
 import { chooseKind, kindsOf, kindTabText } from '../data/model-data.js';
-import { listRows, overviewLayoutOf } from '../layout.js';
+import { listRows, overviewLayoutOf, rowsAbove } from '../layout.js';
 import { cursorOf, shownRows, topOf, withCursor } from '../lists/rows.js';
 import type { MousePress, Step } from '../messages.js';
 import { type ListName, placeOf, type State, withView } from '../state.js';
@@ -66,7 +66,7 @@ function listAt(state: State, { row, column }: MousePress): Hit | null {
   const list = listOf(state);
   if (list === null) return null;
   if (list.startsWith('overview.')) return panelAt(state, row, column);
-  const above = list === 'model' ? 2 : list === 'snapshots' ? headed + listRows(state, 'backups') + 1 : 0;
+  const above = list === 'snapshots' ? headed + listRows(state, 'backups') + 1 : (rowsAbove[list] ?? 0);
   return { list, offset: row - bodyTop - above - headed };
 }
 

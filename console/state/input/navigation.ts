@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Level } from '../../theme.js';
 import { readEntity, readModel } from '../data/model-data.js';
+import { followRollout } from '../data/rollout.js';
 import { flashMs, flashOfTroubleMs, placesMax } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Effect, Step } from '../messages.js';
@@ -40,6 +41,7 @@ export const screenTitles: Readonly<Record<ScreenName, string>> = {
   entity: 'Entity',
   changes: 'Changes',
   'past-change': 'Change',
+  rollout: 'Rollout',
   events: 'Events',
   event: 'Event',
   operations: 'Operations',
@@ -70,6 +72,7 @@ export function listOf(state: State): ListName | null {
     case 'contexts':
     case 'history':
     case 'incidents':
+    case 'rollout':
       return screen;
     case 'backups':
       return 'snapshots';
@@ -125,6 +128,8 @@ function onArrival(state: State): Step<State> {
       return readEntity({ ...state, entity: unreadEntity }, place.kind, place.id);
     case 'changes':
       return readChanges(state, place.of);
+    case 'rollout':
+      return followRollout(state, place.of);
     default:
       return [state, []];
   }

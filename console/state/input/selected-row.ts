@@ -44,6 +44,11 @@ export function openSelected(state: State): Step<State> {
       const row = selectedRow(state, list);
       return row === null ? [state, []] : open(state, { screen: 'moment', row });
     }
+    case 'rollout': {
+      const row = selectedRow(state, list);
+      const isKnown = state.routers.views.some(({ id }) => id === row?.id);
+      return row === null || !isKnown ? [state, []] : open(state, { screen: 'router', router: row.id });
+    }
     case 'incidents': {
       const row = selectedRow(state, list);
       return row === null ? [state, []] : open(state, { screen: 'moment', row: rowOfIncident(row) });

@@ -63,6 +63,8 @@ function ofRow(state: State, list: NonNullable<ReturnType<typeof listOf>>): Copi
       return ofHistory(selectedRow(state, list));
     case 'incidents':
       return json('the incident', selectedRow(state, list));
+    case 'rollout':
+      return json('the state of the change', selectedRow(state, list));
   }
 }
 
@@ -118,6 +120,7 @@ function ofPlace(state: State): Copied | null {
     case 'contexts':
     case 'history':
     case 'incidents':
+    case 'rollout':
     case 'new-controller':
       return null;
   }

@@ -39,7 +39,7 @@ function describe(event: QuorateEvent): { readonly level: Level; readonly type: 
       };
     case 'router':
       return {
-        level: event.event_type === 'router-online' ? 'ok' : 'warn',
+        level: ['router-online', 'router-rejection-cleared'].includes(event.event_type) ? 'ok' : 'warn',
         type: event.event_type,
         sentence:
           event.message ?? `${event.router_id} ${event.event_type.replace(/^router-/u, '').replaceAll('-', ' ')}`,

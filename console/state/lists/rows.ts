@@ -1,8 +1,9 @@
 /** The rows of a list after filtering and sorting, the cursor, and the visible part. */
 
+import type { Column } from '../../presentation/columns/column.js';
 import { byText } from '../../presentation/format.js';
 import type { ListName, ListView, State } from '../state.js';
-import { matcher } from './search.js';
+import { matcher, splitFilter } from './search.js';
 import { type RowOf, type Table, tables } from './tables.js';
 
 interface Shown {
@@ -25,6 +26,12 @@ export function tableOf<Name extends ListName>(name: Name): Table<RowOf<Name>> {
   return tables[name] as unknown as Table<RowOf<Name>>;
 }
 
+/** The columns of a list; those of the model depend on the kind, and on the tags that the operator has chosen. */
+export function columnsOf<Name extends ListName>(state: State, name: Name): readonly Column<RowOf<Name>, State>[] {
+  const { columns } = tableOf(name);
+  return typeof columns === 'function' ? columns(state) : columns;
+}
+
 export function shownRows<Name extends ListName>(
   state: State,
   name: Name,
@@ -36,18 +43,24 @@ export function shownRows<Name extends ListName>(
   if (memo !== undefined && memo.from === from && memo.filter === filter && memo.sort === sort) {
     return memo.shown as { readonly rows: readonly RowOf<Name>[]; readonly total: number };
   }
-  const shown = { rows: sorted(table, filtered(table, from, filter), sort), total: from.length };
+  const shown = { rows: sorted(columnsOf(state, name), filtered(table, from, filter), sort), total: from.length };
   memos.set(name, { from, filter, sort, shown });
   return shown;
 }
 
 function filtered<Row>(table: Table<Row>, rows: readonly Row[], filter: string): readonly Row[] {
-  const matches = matcher(filter);
-  return matches === null ? rows : rows.filter((row) => matches(table.search(row)));
+  const { selectors, words } = splitFilter(filter);
+  const kept = table.select?.(rows, selectors) ?? rows;
+  const matches = matcher(table.select === undefined ? filter : words.join(' '));
+  return matches === null ? kept : kept.filter((row) => matches(table.search(row)));
 }
 
-function sorted<Row>(table: Table<Row>, rows: readonly Row[], sort: ListView['sort']): readonly Row[] {
-  const by = sort === null ? undefined : table.columns.find((column) => column.key === sort.column)?.by;
+function sorted<Row>(
+  columns: readonly Column<Row, State>[],
+  rows: readonly Row[],
+  sort: ListView['sort'],
+): readonly Row[] {
+  const by = sort === null ? undefined : columns.find((column) => column.key === sort.column)?.by;
   if (by === undefined || sort === null) return rows;
   const sign = sort.descending ? -1 : 1;
   return rows
@@ -94,9 +107,10 @@ export function withCursor<Name extends ListName>(state: State, name: Name, inde
 }
 
 /** The next column to sort by, in turn; the first choice is the list's own order. */
-export function nextSort<Name extends ListName>(name: Name, sort: ListView['sort']): ListView['sort'] {
-  const keys = tableOf(name)
-    .columns.filter((column) => column.by !== undefined)
+export function nextSort(state: State, name: ListName): ListView['sort'] {
+  const { sort } = state.view.lists[name];
+  const keys = columnsOf(state, name)
+    .filter((column) => column.by !== undefined)
     .map((column) => column.key);
   const at = sort === null ? -1 : keys.indexOf(sort.column);
   const key = keys[at + 1];

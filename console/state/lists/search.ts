@@ -1,5 +1,28 @@
 /** Two searches: the filter `/` keeps rows that contain each word, the palette `:` ranks fuzzy matches. */
 
+import { type Selector, selectorIn } from '../../presentation/selector.js';
+
+/** Splits the filter of the model into selectors, such as `site=berlin`, `#edge` or `site in (a,b)`, and plain words. */
+export function splitFilter(filter: string): {
+  readonly selectors: readonly string[];
+  readonly words: readonly string[];
+} {
+  const terms = filter.match(/\S+\s+(?:not)?in\s*\([^)]*\)\S*|\S+/gu) ?? [];
+  const { selectors = [], words = [] } = Object.groupBy(terms, (term) =>
+    selectorIn(term) === null ? 'words' : 'selectors',
+  );
+  return { selectors, words };
+}
+
+/** The entities that all selectors match. */
+export function selected<Row extends Parameters<Selector>[0]>(
+  entities: readonly Row[],
+  selectors: readonly string[],
+): readonly Row[] {
+  const tests = selectors.flatMap((text) => selectorIn(text) ?? []);
+  return tests.length === 0 ? entities : entities.filter((entity) => tests.every((test) => test(entity)));
+}
+
 /** `a b`: contains both; `!a`: does not contain it; `!` before any word inverts that word. Case is ignored. */
 export function matcher(filter: string): ((text: string) => boolean) | null {
   const words = filter

@@ -1,7 +1,7 @@
 /** A list as a screen draws it: texts and layout, without the type of its rows and without the rest of the state. */
 import type { Cell, ColumnLayout } from '../../presentation/columns/column.js';
 import type { ListName, ListView, State } from '../state.js';
-import { cursorOf, shownRows, tableOf } from './rows.js';
+import { columnsOf, cursorOf, shownRows, tableOf } from './rows.js';
 
 export interface ShownRow {
   readonly id: string;
@@ -24,7 +24,7 @@ export interface ShownList {
 
 export function shownList(state: State, name: ListName): ShownList {
   const table = tableOf<ListName>(name);
-  const { columns } = table;
+  const columns = columnsOf<ListName>(state, name);
   const { rows, total } = shownRows<ListName>(state, name);
   return {
     columns,

@@ -15,7 +15,13 @@ import { entityColumns } from '../../presentation/columns/entities.js';
 import { incidentColumns } from '../../presentation/columns/incidents.js';
 import { memberColumns, memberRole, memberState } from '../../presentation/columns/members.js';
 import { operationColumns } from '../../presentation/columns/operations.js';
-import { behindColumn, routerColumns, routerState, routerSync } from '../../presentation/columns/routers.js';
+import {
+  behindColumn,
+  routerApplied,
+  routerColumns,
+  routerState,
+  routerSync,
+} from '../../presentation/columns/routers.js';
 import { snapshotColumns } from '../../presentation/columns/snapshots.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
@@ -25,12 +31,16 @@ import { historyRows, knownIncidents } from '../data/history.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { EventRow, HistoryRow, ListName, State } from '../state.js';
 import { eventColumns, historyColumns } from './event-columns.js';
+import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
+import { selected } from './search.js';
 
 export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
   readonly id: (row: Row) => string;
   readonly search: (row: Row) => string;
-  readonly columns: readonly Column<Row, State>[];
+  /** Keeps the rows that the selectors of a filter match. Without it, all of the filter is searched as words. */
+  readonly select?: (rows: readonly Row[], selectors: readonly string[]) => readonly Row[];
+  readonly columns: readonly Column<Row, State>[] | ((state: State) => readonly Column<Row, State>[]);
   /** New rows appear at the top, and a cursor on the first row stays there. */
   readonly follows: boolean;
   /** Text for an empty list. */
@@ -63,9 +73,10 @@ const members: Table<MemberRow> = {
 const routers: Table<RouterView> = {
   rows: (state) => state.routers.views,
   id: (row) => row.id,
-  search: (row) => `${row.id} ${routerState(row).text} ${routerSync(row).text} ${row.version} ${row.connectedTo ?? ''}`,
+  search: (row) =>
+    `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: [
-    ...pickColumns(routerColumns, ['id', 'state', 'sync', 'position']),
+    ...pickColumns(routerColumns, ['id', 'state', 'sync', 'applied', 'position']),
     behindColumn,
     ...pickColumns(routerColumns, ['endpoints', 'version', 'controller', 'contact']),
   ],
@@ -93,12 +104,13 @@ export const tables = {
     rows: (state: State) => state.model.entities,
     id: (row: Entity) => row.id,
     search: (row: Entity) => `${row.name} ${row.id} ${Object.entries(row.tags).flat().join(' ')}`,
-    columns: entityColumns,
+    select: (rows: readonly Entity[], selectors: readonly string[]) => selected(rows, selectors),
+    columns: ({ model: { kind }, view }: State) => entityColumns(kind, view.tagColumns.get(kind) ?? []),
     follows: false,
-    empty: (state: State) =>
-      state.model.readAt === null
-        ? 'Reading ...'
-        : `There is no ${state.model.kind}${state.model.filter === '' ? '' : ` with "${state.model.filter}"`}.`,
+    empty: ({ model: { readAt, kind }, view }: State) => {
+      const { filter } = view.lists.model;
+      return readAt === null ? 'Reading ...' : `There is no ${kind}${filter === '' ? '' : ` with "${filter}"`}.`;
+    },
   } satisfies Table<Entity>,
   changes: {
     rows: (state: State) => state.changes.rows,
@@ -118,6 +130,14 @@ export const tables = {
     empty: ({ history: { readAt, error } }: State) =>
       readAt !== null ? 'The controllers remember nothing yet.' : (error?.message ?? 'Reading ...'),
   } satisfies Table<HistoryRow>,
+  rollout: {
+    rows: (state: State) => rolloutRows(state),
+    id: (row: RolloutRow) => row.id,
+    search: (row: RolloutRow) => `${row.id} ${row.state} ${row.detail}`,
+    columns: rolloutColumns,
+    follows: true,
+    empty: ({ rollout: { value, error } }: State) => (value === null && error === null ? 'Reading ...' : ''),
+  } satisfies Table<RolloutRow>,
   incidents: {
     rows: (state: State) => knownIncidents(state),
     id: (row: Incident) => row.id,

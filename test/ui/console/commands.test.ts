@@ -29,6 +29,7 @@ const sameOnCommandLine: Readonly<Record<string, string>> = {
   changes: 'model history',
   undo: 'model undo',
   incidents: 'incidents',
+  rollout: 'routers',
   export: 'export',
   import: 'import',
 };
@@ -49,7 +50,7 @@ const ofTheScreens = [
     'context',
     'add',
   ],
-  ...['member', 'actions', 'mend', 'help', 'sort', 'pause', 'clear', 'theme', 'lock', 'unlock', 'quit'],
+  ...['member', 'actions', 'mend', 'help', 'sort', 'column', 'pause', 'clear', 'theme', 'lock', 'unlock', 'quit'],
 ];
 
 test('whatever the palette offers beside getting about has a command of its own', (t) => {

@@ -38,6 +38,7 @@ import {
   undoPlan,
   undoPlanThatFails,
 } from './fixtures.js';
+import { rejected, rollout } from './fleet-fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
@@ -192,6 +193,11 @@ function answersOf(random: Random): Record<Request['verb'], () => unknown> {
       ),
       more: random() < 0.2,
     }),
+    'routers.rollout': () => ({
+      ...rollout,
+      rejections: rollout.rejections.map((each) => ({ ...each, reason: pick(random, oddTexts) })),
+    }),
+    'routers.rejections': () => ({ routers: 1, entities: [{ ...rejected, reason: pick(random, oddTexts) }] }),
     'history.list': () => ({ events: [], more: random() < 0.5, keptSince: random() < 0.5 ? null : startAt }),
     'operation.list': () => ({ operations: [runningJoin, doneJoin, { ...failedJoin, id: 'op-other' }] }),
     'metrics.recent': () => ({
@@ -295,6 +301,8 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   // The controllers of the scenes are too old to be asked.
   if (!reached.has('answer metrics.recent'))
     return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
+  if (!reached.has('answer routers.rejections'))
+    return [randomAnswer(random, { verb: 'routers.rejections', params: {} })];
   // Long names of files take long to be looked for among a hundred others of the kind.
   const ids = commandsOf(state)
     .filter(({ id, changes }) => id.length < 40 && (changes || random() < 0.2))

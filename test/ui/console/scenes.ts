@@ -36,6 +36,7 @@ import {
   undoPlanThatFails,
   withModel,
 } from './fixtures.js';
+import { following, rejectingState } from './fleet-fixtures.js';
 
 type Size = typeof size;
 
@@ -331,6 +332,11 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
     stateAfter(withHistory(healthyState(size)), ...keys('/'), ...typing('incident:'), ...keys('enter', 'enter')),
   incidents: (size) =>
     stateAfter(withHistory(healthyState(size)), ...keys(':'), ...typing('incidents'), ...keys('enter')),
+  rollout: (size) => following(rejectingState(size)),
+  'overview-rejected': (size) => rejectingState(size),
+  'router-rejecting': (size) => stateAfter(rejectingState(size), ...keys('3', 'G', 'enter')),
+  'model-tag-column': (size) =>
+    stateAfter(withModel(healthyState(size)), ...keys(':'), ...typing('column team'), ...keys('enter')),
   'member-menu-silent': (size) => stateAfter(degradedState(size), ...keys('2', 'j', 'j', 'a')),
   'new-controller': (size) =>
     stateAfter(degradedState(size), ...keys(':'), ...typing('add controller'), ...keys('enter')),

@@ -1,10 +1,13 @@
 /** `quorate status`: shows the cluster's health in one sentence, with reasons and members. */
 
+import type { ApiClient } from '../../../../messaging/api-client.js';
 import { insecurityOf } from '../../../../messaging/health/insecurity.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { gateText } from '../../../../messaging/health/version-reasons.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import type { Rejections } from '../../../../messaging/schemas/rollout.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
+import { rejectingRouters, withRejections } from '../../../presentation/rejections.js';
 import { cells, wrap } from '../../../presentation/text.js';
 import { glyphs } from '../../../theme.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
@@ -40,14 +43,14 @@ export const statusCommand = defineCommand({
         const follower = await followCluster(client, connection, given.cluster);
         const show = async () => {
           const view = follower.view();
-          return shown(out, view, await newestOperations(client, view), given.verbose);
+          return shown(out, view, await askLeader(client, view), given.verbose);
         };
         await watch(out, { signal, show });
         follower.stop();
         return 0;
       }
       const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-      const { json, lines } = shown(out, view, await newestOperations(client, view), given.verbose);
+      const { json, lines } = shown(out, view, await askLeader(client, view), given.verbose);
       if (out.json) out.printJson(json);
       else out.print(lines.join('\n'));
       return view.health.level === 'bad' ? 1 : 0;
@@ -55,15 +58,37 @@ export const statusCommand = defineCommand({
   },
 });
 
+/** The details that statuses do not carry. */
+interface FromLeader {
+  readonly operations: readonly OperationView[];
+  readonly entities: Rejections['entities'];
+}
+
+/** A leader that does not answer in this time must not delay the status. */
+const rejectionsMaxMs = 1_000;
+
+async function askLeader(client: ApiClient, view: ClusterView): Promise<FromLeader> {
+  const [operations, rejections] = await Promise.all([
+    newestOperations(client, view),
+    rejectingRouters(view.facts) === 0
+      ? null
+      : client.request('routers.rejections', {}, { timeoutMs: rejectionsMaxMs }).catch(() => null),
+  ]);
+  return { operations, entities: rejections?.entities ?? [] };
+}
+
 function shown(
   out: Output,
   { facts, health: judged, rows }: ClusterView,
-  operations: readonly OperationView[],
+  { operations, entities }: FromLeader,
   verbose: boolean,
 ): { json: unknown; lines: readonly string[] } {
   const controllers = [...facts.nodes.values()].map((record) => record.status);
-  const reasons = withOperation(judged.reasons, operations[0], facts.now).map((reason) => ({
+  const rejections = { rejecting: rejectingRouters(facts), entities };
+  const found = withRejections(judged.reasons, rejections, (change) => `quorate model undo ${change}`);
+  const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,
+    change: undefined,
     remedy: remedyOf(reason),
   }));
   const health = { ...judged, brief: undefined, reasons };

@@ -3,10 +3,11 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
-import { routerColumns } from '../../../presentation/columns/routers.js';
+import { isRejecting, routerColumns } from '../../../presentation/columns/routers.js';
+import { parseSelector, type Selector } from '../../../presentation/selector.js';
 import { byText, plural } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { anyText, onOff } from '../../config/setting.js';
+import { anyText, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
@@ -27,10 +28,19 @@ export const routersCommand = defineCommand({
       describe: 'Only routers whose id or version contains this text',
       schema: anyText.optional(),
     }),
+    selector: setting({
+      flag: 'selector',
+      alias: 'l',
+      placeholder: 'SELECTOR',
+      repeatable: true,
+      group: 'Options',
+      describe: "Only routers whose entity has these tags or role attributes, such as site=berlin or '#edge'",
+      schema: repeated(anyText),
+    }),
     offline: setting({
       flag: 'offline',
       group: 'Options',
-      describe: 'Only routers that are offline, refused or not in sync',
+      describe: 'Only routers that are offline, refused or not in sync, or that reject a change',
       schema: onOff,
     }),
     watch: watchSetting,
@@ -38,15 +48,31 @@ export const routersCommand = defineCommand({
   },
   examples: [
     { comment: 'All of them', line: 'quorate routers' },
+    { comment: 'Those at one site', line: 'quorate routers -l site=berlin' },
     { comment: 'Those that need attention, refreshed every second', line: 'quorate routers --offline --watch' },
     { comment: 'How many are in sync', line: "quorate routers --json | jq '[.routers[] | select(.inSync)] | length'" },
   ],
   async run(context, given) {
+    const selectors = given.selector.map(parseSelector);
     return withSession(context, given, async ({ client }) => {
-      await printList(context, given, async () => shown(context.out, await allRouters(client), given));
+      await printList(context, given, async () => shown(context.out, await selectedRouters(client, selectors), given));
     });
   },
 });
+
+/** Tags belong to a router's entity, so a router without an entity matches no selector. */
+async function selectedRouters(client: ApiClient, selectors: readonly Selector[]): Promise<readonly RouterView[]> {
+  const routers = await allRouters(client);
+  if (selectors.length === 0) return routers;
+  const ids = new Set<string>();
+  for (let after: string | undefined, more = true; more; ) {
+    const page = await client.request('model.list', { kind: 'router', after, limit: pageLimit });
+    for (const entity of page.entities) if (selectors.every((matches) => matches(entity))) ids.add(entity.id);
+    after = page.entities.at(-1)?.id;
+    more = page.more && after !== undefined;
+  }
+  return routers.filter(({ id }) => ids.has(id));
+}
 
 async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
   const found: RouterView[] = [];
@@ -60,20 +86,21 @@ async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
 function shown(
   out: Output,
   all: readonly RouterView[],
-  given: { readonly filter: string | undefined; readonly offline: boolean },
+  given: { readonly filter: string | undefined; readonly offline: boolean; readonly selector: readonly string[] },
 ): { json: unknown; lines: readonly string[] } {
   const routers = all.filter(
     (each) =>
       (given.filter === undefined || `${each.id} ${each.version}`.includes(given.filter)) &&
-      (!given.offline || !each.online || !each.inSync || each.refused !== null),
+      (!given.offline || !each.online || !each.inSync || each.refused !== null || isRejecting(each)),
   );
   const online = all.filter((each) => each.online).length;
   const inSync = all.filter((each) => each.online && each.inSync).length;
+  const rejecting = all.filter(isRejecting).length;
   const json = { known: all.length, online, inSync, routers };
   const head =
     all.length === 0
-      ? 'No router has connected yet.'
-      : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync`;
+      ? `No router ${given.selector.length === 0 ? '' : 'that matches the selector '}has connected yet.`
+      : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync${rejecting === 0 ? '' : `, ${rejecting} rejecting a change`}`;
   const table =
     routers.length === 0
       ? []
@@ -98,6 +125,9 @@ function columns(out: Output): readonly Column<RouterView>[] {
     'protocol',
     'version',
     'refused',
+    // New columns come last, because scripts count the columns.
+    'applied',
+    'rejected',
   ]);
   return printedColumns(out, shared, { now, routers: { readAt: now } });
 }

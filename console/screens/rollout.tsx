@@ -1,0 +1,89 @@
+/** The way of one change through the fleet: a bar with the counts, and the state on each router. */
+import { Box } from 'ink';
+import type { WireError } from '../../messaging/errors.js';
+import { isWithoutHistory } from '../../messaging/history/read.js';
+import { formatPosition } from '../../messaging/position.js';
+import type { Rollout } from '../../messaging/schemas/rollout.js';
+import { formatCount } from '../presentation/format.js';
+import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
+import type { RolloutData, RouterData } from '../state/state.js';
+import { glyphs } from '../theme.js';
+import { Heading } from './components/heading.js';
+import { Line, type Span, type Spans } from './components/line.js';
+import { ListScreen, type Pane } from './components/list-screen.js';
+import { useViewport } from './components/viewport.js';
+import { ageSpans } from './overview.js';
+
+interface RolloutProps {
+  readonly pane: Pane;
+  readonly rollout: RolloutData;
+  /** What the change did; empty if the console does not know. */
+  readonly what: string;
+  readonly routers: RouterData;
+}
+
+export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const { of, value, readAt, error } = rollout;
+  const position = value?.position ?? of;
+  const info: Spans = [
+    { text: of === null && what === '' ? 'the newest change' : what, tone: 'dim' },
+    ...(readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null)),
+  ];
+  const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
+  return (
+    <Box flexDirection="column">
+      <Heading
+        title={position === null ? 'Rollout' : `Rollout of ${formatPosition(position)}`}
+        info={info}
+        width={width}
+      />
+      <Line spans={value === null ? problemSpans(error) : barSpans(value, width - 2)} width={width} />
+      <Line spans={value === null ? [] : countSpans(value)} width={width} />
+      <Line spans={[]} width={width} />
+      <ListScreen pane={pane} title="Routers" info={routersInfo} />
+    </Box>
+  );
+}
+
+function problemSpans(error: WireError | null): Spans {
+  if (error === null) return [];
+  // A leader of an older release refuses this request in the same way as one for the history.
+  const text = isWithoutHistory(error)
+    ? 'The leader runs an older version, which does not follow changes.'
+    : error.message;
+  return [{ text: ` ${glyphs.bad} ${text}`, tone: 'bad' }];
+}
+
+/** Each state has a character of its own, so that the bar can be read without colours. */
+const fills: readonly (readonly [RolloutState, string])[] = [
+  ['applied', '█'],
+  ['received', '▓'],
+  ['rejected', '▒'],
+  ['pending', '░'],
+  ['offline', '·'],
+];
+
+/** A single router among thousands still gets one cell. */
+function barSpans({ counts }: Rollout, width: number): Spans {
+  const present = fills.filter(([state]) => counts[state] > 0);
+  const total = present.reduce((sum, [state]) => sum + counts[state], 0);
+  const shared = width - present.length;
+  let before = 0;
+  const parts = present.map(([state, fill]): Span => {
+    const from = Math.round((shared * before) / total);
+    before += counts[state];
+    return { text: fill.repeat(1 + Math.round((shared * before) / total) - from), tone: rolloutLevels[state] };
+  });
+  return [{ text: ' ' }, ...parts];
+}
+
+function countSpans({ counts }: Rollout): Spans {
+  const present = fills.filter(([state]) => counts[state] > 0);
+  if (present.length === 0) return [{ text: ' There are no routers.', tone: 'dim' }];
+  return present.map(([state, fill]) => ({
+    text: ` ${fill} ${formatCount(counts[state])} ${state} `,
+    tone: rolloutLevels[state],
+  }));
+}

@@ -1,0 +1,73 @@
+/** A fleet in which one change is applied, received, rejected, pending and missed. */
+import type { State } from '../../../console/state/state.js';
+import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import {
+  answerOf,
+  at,
+  changeEvent,
+  entityOf,
+  healthyState,
+  keys,
+  routerOf,
+  type size,
+  stateAfter,
+  statusOf,
+  tick,
+} from './fixtures.js';
+
+const change = at(18_190);
+const entity = { kind: 'config', id: 'web-proxy' };
+const reason = 'port 8443 is in use';
+const clean = { position: change, rejected: [], rejectedCount: 0 };
+
+export const fleet: readonly RouterView[] = [
+  routerOf('edge-1', { position: change, applied: clean }),
+  routerOf('edge-2', { position: change }),
+  routerOf('edge-3', { position: change, applied: { ...clean, position: at(18_100) } }),
+  routerOf('edge-4', {
+    position: at(18_100),
+    online: false,
+    inSync: false,
+    applied: { ...clean, position: at(18_100) },
+  }),
+  routerOf('edge-7', {
+    position: change,
+    applied: { position: change, rejected: [{ ...entity, version: 2, position: change, reason }], rejectedCount: 1 },
+  }),
+];
+
+export const rollout: Rollout = {
+  position: change,
+  counts: { applied: 1, received: 1, rejected: 1, pending: 1, offline: 2 },
+  rejections: [{ ...entity, router: 'edge-7', name: entity.id, reason }],
+  pending: ['edge-3'],
+  offline: ['edge-4', 'edge-9'],
+};
+
+export const rejected: Rejections['entities'][number] = {
+  ...entity,
+  name: entity.id,
+  routers: 1,
+  router: 'edge-7',
+  reason,
+  change,
+};
+
+export function rejectingState(given?: typeof size, routers = fleet): State {
+  const state = healthyState(given, [
+    statusOf('n1', { routers: { online: 5, known: 5, rejecting: 1 } }),
+    statusOf('n2'),
+    statusOf('n3'),
+  ]);
+  return stateAfter(
+    { ...state, routers: { ...state.routers, views: routers } },
+    tick(state.now),
+    { type: 'events', events: [changeEvent(change.index, entityOf('config', entity.id), 0, 'updated')] },
+    answerOf('routers.rejections', { verb: 'routers.rejections', params: {} }, { routers: 1, entities: [rejected] }),
+  );
+}
+
+export function following(state: State, value = rollout): State {
+  return stateAfter(state, ...keys('f'), answerOf('routers.rollout', { verb: 'routers.rollout', params: {} }, value));
+}

@@ -1,0 +1,96 @@
+/** What routers have done with a change, on the screens; and the selection of entities by their tags. */
+import test from 'ava';
+import { mendsOf } from '../../../console/state/actions/quick-fixes.js';
+import { rolloutRows } from '../../../console/state/lists/rollout-rows.js';
+import { shownRows } from '../../../console/state/lists/rows.js';
+import type { Message } from '../../../console/state/messages.js';
+import { reduceAll } from '../../../console/state/reduce.js';
+import type { State } from '../../../console/state/state.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import { answerOf, at, entityOf, healthyState, keys, stateAfter, statusOf, tick, typing } from './fixtures.js';
+import { fleet, following, rejectingState, rollout } from './fleet-fixtures.js';
+import { frameOf } from './frame.js';
+
+const requests = (state: State, ...messages: readonly Message[]) =>
+  reduceAll(state, messages)[1].flatMap((effect) => (effect.type === 'request' ? [effect.request] : []));
+const statesOf = (state: State): readonly string[] => rolloutRows(state).map(({ id, state: at }) => `${id} ${at}`);
+
+test('each router has its state for the change, the worst first, and one that does not report has only received it', (t) => {
+  const all = [
+    'edge-7 rejected',
+    'edge-3 pending',
+    'edge-4 offline',
+    'edge-9 offline',
+    'edge-2 received',
+    'edge-1 applied',
+  ];
+  t.deepEqual(statesOf(following(rejectingState())), all);
+  const earlier = { ...rollout, rejections: [], counts: { ...rollout.counts, rejected: 0 } };
+  t.deepEqual(statesOf(following(rejectingState(), earlier)), all, 'a report that is newer than the counts');
+  const later = { ...earlier, position: at(18_200) };
+  t.false(statesOf(following(rejectingState(), later)).some((row) => /applied|received/u.test(row)));
+});
+
+test('routers beyond those that the leader names are not shown as having applied the change', (t) => {
+  const [, , , , rejecting] = fleet;
+  const rejected = rejecting?.applied?.rejected.map((each) => ({ ...each, position: at(18_150) })) ?? [];
+  const other = fleet.map((view) => ({
+    ...view,
+    id: `other-${view.id}`,
+    applied: view.applied && { ...view.applied, rejected },
+  }));
+  const many = { ...rollout, counts: { ...rollout.counts, rejected: 40 } };
+  t.true(statesOf(following(rejectingState(undefined, other), many)).includes('other-edge-7 rejected'));
+});
+
+test('a rejection needs attention, its fix is the undo of its change, and it ends with the report', (t) => {
+  const state = rejectingState();
+  t.like(mendsOf(state)[0], { command: 'undo r18190@1', reason: { code: 'change-rejected', level: 'warn' } });
+  const plan = { verb: 'model.plan-undo', params: { change: 'r18190@1', only: false } };
+  t.like(requests(state, ...keys('m', '1')), [plan]);
+  t.like(requests(following(state), ...keys('u')), [plan]);
+  const cleared = stateAfter(state, { type: 'status', status: statusOf('n1', { sequence: 999 }) });
+  t.false(mendsOf(cleared).some(({ reason }) => reason.code === 'change-rejected'));
+  t.false(requests(cleared, tick(state.now + 2_500)).some(({ verb }) => verb === 'routers.rejections'));
+});
+
+const entities: readonly Entity[] = [
+  entityOf('router', 'a', { tags: { site: 'berlin' }, spec: { roleAttributes: ['edge'] } }),
+  entityOf('router', 'ab', { tags: { site: 'paris', near: 'berlin' }, spec: { roleAttributes: ['edge'] } }),
+  entityOf('router', 'b', { tags: { site: 'berlin' }, spec: {} }),
+];
+
+/** Answers the reading that the messages begin, in pages of one entity. */
+function read(before: State, ...messages: readonly Message[]): State {
+  const [state, effects] = reduceAll(before, messages);
+  const [request] = effects.flatMap((effect) =>
+    effect.type === 'request' && effect.request.verb === 'model.list' ? [effect.request] : [],
+  );
+  if (request === undefined) return state;
+  const pages = entities.map((entity) => ({ entities: [entity], position: at(5), more: entity !== entities.at(-1) }));
+  return stateAfter(state, ...pages.map((page) => answerOf('model.list', request, page)));
+}
+
+test('the filter of the model selects by tag and attribute, beside words, and keeps only matches while it reads', (t) => {
+  const listed = read(healthyState(), ...keys('4'));
+  const filtered = (filter: string): State => read(listed, ...keys('/'), ...typing(filter), ...keys('enter'));
+  const names = (filter: string): string =>
+    shownRows(filtered(filter), 'model')
+      .rows.map(({ id }) => id)
+      .join(' ');
+  t.is(names('site=berlin'), 'a b');
+  t.is(names('site=berlin #edge'), 'a');
+  t.is(names('site=berlin,!#edge'), 'b');
+  t.is(names('site in (paris, rome) #edge'), 'ab');
+  t.is(names('#edge !near'), 'a');
+  t.is(names('site in ('), '');
+  t.is(filtered('site=paris').model.entities.length, 1);
+  t.is(read(filtered('site=paris'), ...keys('esc')).model.entities.length, 3);
+});
+
+test('a tag becomes a column that can be sorted, and the same command hides it', (t) => {
+  const command = (words: string) => [...keys(':'), ...typing(words), ...keys('enter')];
+  const shown = stateAfter(read(healthyState(), ...keys('4')), ...command('column site'), ...command('sort tag:site'));
+  t.regex(frameOf(shown), /Name +site↑ +Id.*\n.*a +berlin.*\n.*b +berlin.*\n.*ab +paris/u);
+  t.notRegex(frameOf(stateAfter(shown, ...command('column site'))), /Name +site/u);
+});
