@@ -1,5 +1,5 @@
 /** The way of one change through the fleet: a bar with the counts, and the state on each router. */
-import { Box } from 'ink';
+import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../messaging/errors.js';
 import { isWithoutHistory } from '../../messaging/history/read.js';
 import { formatPosition } from '../../messaging/position.js';
@@ -25,6 +25,8 @@ interface RolloutProps {
 export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
   const viewport = useViewport();
   const { width } = viewport;
+  // The bar and its legend mean nothing when they are read aloud.
+  const spoken = useIsScreenReaderEnabled();
   const { of, value, readAt, error } = rollout;
   const position = value?.position ?? of;
   const info: Spans = [
@@ -39,8 +41,8 @@ export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
         info={info}
         width={width}
       />
-      <Line spans={value === null ? problemSpans(error) : barSpans(value, width - 2)} width={width} />
-      <Line spans={value === null ? [] : countSpans(value)} width={width} />
+      <Line spans={value === null ? problemSpans(error) : spoken ? [] : barSpans(value, width - 2)} width={width} />
+      <Line spans={value === null ? [] : countSpans(value, spoken)} width={width} />
       <Line spans={[]} width={width} />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
@@ -79,11 +81,11 @@ function barSpans({ counts }: Rollout, width: number): Spans {
   return [{ text: ' ' }, ...parts];
 }
 
-function countSpans({ counts }: Rollout): Spans {
+function countSpans({ counts }: Rollout, spoken: boolean): Spans {
   const present = fills.filter(([state]) => counts[state] > 0);
   if (present.length === 0) return [{ text: ' There are no routers.', tone: 'dim' }];
   return present.map(([state, fill]) => ({
-    text: ` ${fill} ${formatCount(counts[state])} ${state} `,
+    text: ` ${spoken ? '' : `${fill} `}${formatCount(counts[state])} ${state} `,
     tone: rolloutLevels[state],
   }));
 }

@@ -5,8 +5,6 @@ import type { RouterView } from '../../../messaging/schemas/router.js';
 import {
   answerOf,
   at,
-  changeEvent,
-  entityOf,
   healthyState,
   keys,
   routerOf,
@@ -63,7 +61,6 @@ export function rejectingState(given?: typeof size, routers = fleet): State {
   return stateAfter(
     { ...state, routers: { ...state.routers, views: routers } },
     tick(state.now),
-    { type: 'events', events: [changeEvent(change.index, entityOf('config', entity.id), 0, 'updated')] },
     answerOf('routers.rejections', { verb: 'routers.rejections', params: {} }, { routers: 1, entities: [rejected] }),
   );
 }
