@@ -2,17 +2,7 @@
 import type { State } from '../../../console/state/state.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import {
-  answerOf,
-  at,
-  healthyState,
-  keys,
-  routerOf,
-  type size,
-  stateAfter,
-  statusOf,
-  tick,
-} from './fixtures.js';
+import { answerOf, at, healthyState, keys, routerOf, type size, stateAfter, statusOf, tick } from './fixtures.js';
 
 const change = at(18_190);
 const entity = { kind: 'config', id: 'web-proxy' };

@@ -46,7 +46,10 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.waitForText('Press f to follow', waitMs);
   await terminal.sendKeys('f');
   await terminal.waitForText(/1 applied .* 1 received .* 1 rejected/u, waitMs);
-  await terminal.waitForText(/bad +✖ rejected +config web: the zone is.*full\n.*mute +○ received.*\n.*good +● applied/u, waitMs);
+  await terminal.waitForText(
+    /bad +✖ rejected +config web: the zone is.*full\n.*mute +○ received.*\n.*good +● applied/u,
+    waitMs,
+  );
   t.regex(await quorate('status'), /1 router rejects config web \(bad: .*\n.*quorate model undo r\d+@1/u);
   t.regex(await quorate('routers', '--offline'), /\nbad\t.*\trejected\tconfig \S+: the zone is .*full\n$/u);
   t.is(await quorate('routers', '-l', 'site=b', '-o', 'name'), 'bad\nmute\n');

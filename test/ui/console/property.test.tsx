@@ -304,7 +304,8 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   if (!reached.has('answer routers.rejections'))
     return [randomAnswer(random, { verb: 'routers.rejections', params: {} })];
   // Few seeds watch an operation for long enough that its record is requested.
-  if (!reached.has('answer operation.get')) return [randomAnswer(random, { verb: 'operation.get', params: { id: runningJoin.id } })];
+  if (!reached.has('answer operation.get'))
+    return [randomAnswer(random, { verb: 'operation.get', params: { id: runningJoin.id } })];
   // Long names of files take long to be looked for among a hundred others of the kind.
   const ids = commandsOf(state)
     .filter(({ id, changes }) => id.length < 40 && (changes || random() < 0.2))
