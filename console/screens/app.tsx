@@ -60,7 +60,8 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
       origin: options.origin,
       operator: options.operator,
       version: options.version ?? '',
-      nonce: randomUUID(),
+      // Controllers take `UUID-2`, `UUID-3` and so on for the parts of one command, and would undo them together.
+      nonce: randomUUID().replaceAll('-', ''),
       locked: options.readOnly,
       theme: options.theme ?? 'dark',
       colorDepth,

@@ -6,7 +6,7 @@ import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { command, consoleOn, waitMs } from './operator.js';
+import { command, confirm, consoleOn, waitMs } from './operator.js';
 
 const refusesNew: ApplyHandler = ({ entity }) => {
   if (JSON.stringify(entity.spec).includes('"zone":"new"')) throw new Error('the zone is \u001b[2Jfull');
@@ -28,6 +28,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
     if (handler !== undefined) router.onApply(handler);
     await router.whenLive();
   }
+  await api.request('model.create', { kind: 'router', name: 'a-spare' });
   const quorate = async (...args: readonly string[]): Promise<string> =>
     (await callQuorate([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name])).stdout;
 
@@ -37,6 +38,12 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.sendKeys('5');
   // This happened before the console was started.
   await terminal.waitForText('config web created', waitMs);
+  // An earlier change from the same console is a command of its own, which the undo must leave alone.
+  await command(terminal, 'model router');
+  await terminal.waitForText('▸ a-spare', waitMs);
+  await command(terminal, 'delete router a-spare');
+  await confirm(terminal, 'delete a-spare');
+  await terminal.waitForText('router a-spare deleted', waitMs);
   await command(terminal, 'model config');
   await terminal.waitForText(/web +proxy\.v1/u, waitMs);
   await terminal.sendKeys('e');
@@ -61,7 +68,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.waitForText(`Type ${cluster.name} to undo it`, waitMs);
   await terminal.type(cluster.name);
   await terminal.sendKeys('Enter');
-  await terminal.waitForText('Undone in cluster', waitMs);
+  await terminal.waitForText(/Undone in cluster .*: updated 1 config\./u, waitMs);
   await terminal.sendKeys('f');
   await terminal.waitForText(/2 applied .* 1 received/u, waitMs);
   await eventually(async () => !(await quorate('status')).includes('rejects'), { what: 'the rejection to end' });
