@@ -68,7 +68,8 @@ export class EntityWrites {
 /** The value for `Stamp.partOf`. @throws QuorateError `invalid-request` */
 export function partOfStamp(requestId: string, partOf: string | undefined): string | undefined {
   if (partOf === undefined || commandIdOf({ requestId }) === partOf) return undefined;
-  if (requestId.startsWith(`${partOf}-`)) return partOf;
+  // The console of 0.2.0 sends an undo as `UUID-6`, which must begin a command of its own.
+  if (requestId === partOf || requestId.startsWith(`${partOf}-`)) return partOf;
   throw new QuorateError(
     'invalid-request',
     `the request id ${requestId} does not begin with ${partOf}, its \`partOf\``,
