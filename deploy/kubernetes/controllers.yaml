@@ -1,9 +1,25 @@
-# Three controllers, each with a volume of its own; the NATS servers are those that the cluster has, here `nats`.
-#   quorate auth init --cluster production --controller-ids quorate-0,quorate-1,quorate-2 --nats-host nats
-#   kubectl create secret generic quorate --from-file=quorate-auth/nats/ca.pem --from-file=quorate-auth/seeds
-#   kubectl apply -f deploy/kubernetes/controllers.yaml
-# All pods have the same command: those that are there first begin the cluster, in any order.
-# A pod that was removed, or left behind by a recovery, needs an empty volume and `quorate members join quorate-N`.
+# The controllers. `quorate deploy plan --kubernetes` fills this in, and adds the ConfigMap and the Secret `quorate`.
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate
+spec:
+  # Only for metrics: everything else goes through NATS.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: quorate }
+  ports:
+    - { name: http, port: 4280 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: quorate
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: quorate }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,14 +29,24 @@ spec:
   replicas: 3
   # All at once: a controller is ready only when it has a quorum.
   podManagementPolicy: Parallel
+  minReadySeconds: 10
   selector:
     matchLabels: { app: quorate }
   template:
     metadata:
       labels: { app: quorate }
     spec:
+      automountServiceAccountToken: false
+      # The variables of services would begin with QUORATE_, like settings.
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      securityContext: { runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, runAsNonRoot: true }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -32,25 +58,36 @@ spec:
           image: quorate
           args:
             - node
-            - --bootstrap-expect=3
+            - --config=/etc/quorate/quorate.yaml
             - --id=$(POD_NAME)
-            - --nkey-seed-file=/etc/quorate/controller-$(POD_NAME).seed
+            - --creds-file=/etc/quorate/$(POD_NAME).creds
+            - --http=0.0.0.0:4280
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: QUORATE_CLUSTER, value: production }
-            - { name: QUORATE_NATS, value: "tls://nats:4222" }
-            - { name: QUORATE_TLS_CA, value: /etc/quorate/ca.pem }
-            - { name: QUORATE_HTTP, value: "0.0.0.0:4280" }
           ports: [{ name: http, containerPort: 4280 }]
           livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5 }
+          # No limit of CPU: a throttled leader misses heartbeats.
+          resources:
+            requests: { cpu: 250m, memory: 256Mi }
+            limits: { memory: 2Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
-            - { name: keys, mountPath: /etc/quorate, readOnly: true }
+            - { name: configuration, mountPath: /etc/quorate, readOnly: true }
+            - { name: temporary, mountPath: /tmp }
       volumes:
-        - name: keys
-          secret: { secretName: quorate, defaultMode: 0440 }
+        - name: configuration
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: { name: quorate }
+              - secret: { name: quorate }
+        - { name: temporary, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -1,0 +1,49 @@
+/** What the commands of `quorate deploy` share on the operator's machine: the context, and the commands that they print. */
+import { basename, relative } from 'node:path';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
+import type { AuthStore } from '../../../auth/store.js';
+import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
+import type { CommandContext } from '../command.js';
+
+export const admin = { role: 'operator', name: 'admin', access: 'admin' } as const;
+
+type Environment = Pick<CommandContext, 'env'>;
+
+const isOfStore = (context: Context, store: AuthStore): boolean => context['tls.caFile'] === store.authorityFile;
+
+/** @throws QuorateError `already-exists` if a context of this name leads to another deployment. */
+export function refuseForeignContext({ env }: Environment, store: AuthStore, cluster: string): void {
+  const known = readContexts(contextsPath(env)).byName[cluster];
+  if (known === undefined || isOfStore(known, store)) return;
+  throw new QuorateError('already-exists', `there is a context ${cluster} already, with other keys`, {
+    remedy: `Choose another name, or remove it first: \`quorate context remove ${cluster}\`.`,
+  });
+}
+
+/**
+ * Adds the context of the deployment, or gives it the current servers. Returns the flag that selects it, or nothing if it is in
+ * use.
+ */
+export function keepContext({ env }: Environment, store: AuthStore, servers: readonly string[]): string {
+  const { cluster } = store.read();
+  const path = contextsPath(env);
+  const fresh = { cluster, credsFile: store.credsFile(admin), 'tls.caFile': store.authorityFile, as: admin.name };
+  const known = readContexts(path).byName[cluster] ?? fresh;
+  const current = storeContext(path, cluster, isOfStore(known, store) ? { ...known, nats: servers } : known);
+  return current === cluster ? '' : ` --context ${cluster}`;
+}
+
+/** Relative, if it is below the working directory. */
+export function shortPath(path: string): string {
+  const short = relative(process.cwd(), path);
+  return short === '' || /^(\.\.|-)|:/.test(short) ? path : short;
+}
+
+export function installLines(address: string, bundle: string): readonly string[] {
+  const target = `root@${address.includes(':') ? `[${address}]` : address}:`;
+  return [
+    `  scp ${shellWord(shortPath(bundle))} ${shellWord(target)}`,
+    `  ssh ${shellWord(`root@${address}`)} quorate deploy install ${shellWord(basename(bundle).replace(/^-/, './-'))}`,
+  ];
+}

@@ -1,0 +1,252 @@
+/** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { isLoopback } from '../../../../messaging/nats/security.js';
+import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { accessTo } from '../../../auth/access.js';
+import { serversOf } from '../../../auth/deployment.js';
+import { serversIn, testedSentence } from '../../../auth/effect.js';
+import { hostSchema } from '../../../auth/host.js';
+import { revokeKeys } from '../../../auth/keys.js';
+import type { AuthStore } from '../../../auth/store.js';
+import { type PlannedHost, plannedHost, readHostsPlan, withHost, withoutHost } from '../../../deploy/plan.js';
+import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { onOff, type SettingValues, text } from '../../config/setting.js';
+import { confirm } from '../../output/confirm.js';
+import { Output } from '../../output/output.js';
+import { done, folderSetting, openStore } from '../auth/common.js';
+import {
+  always,
+  argument,
+  type CommandContext,
+  defineCommand,
+  type ExitCode,
+  inTarget,
+  usageError,
+} from '../command.js';
+import { inScriptOf, refuseUnconfirmed, understoodSettings } from '../operations/confirm-flags.js';
+import { operationSettings, runOperation } from '../operations/operation-flow.js';
+import { type Session, withSession } from '../session.js';
+import { installLines, keepContext } from './common.js';
+
+const shared = {
+  directory: folderSetting,
+  dryRun: dryRunSetting(),
+  yes: yesSetting,
+  verbose: operationSettings.verbose,
+  ...understoodSettings,
+  ...clientSettings,
+} as const;
+type Given = SettingValues<typeof shared>;
+
+const bundles = () => import('../../../deploy/write-bundles.js');
+const lookEveryMs = 200;
+
+export const deployAddCommand = defineCommand({
+  path: ['deploy', 'add'],
+  summary: 'Add a host to a planned cluster, or replace one',
+  description:
+    'Writes the bundle of the new host, and waits while you install it there. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
+  changes: always,
+  args: {
+    address: argument({
+      placeholder: 'HOST',
+      required: true,
+      describe: 'Name or address of the new host',
+      schema: hostSchema,
+    }),
+  },
+  settings: {
+    id: setting({
+      flag: 'id',
+      placeholder: 'ID',
+      group: 'Options',
+      describe: 'Id of the new controller',
+      defaultText: 'the first of ctrl1, ctrl2, … that was never used',
+      schema: text(nodeIdSchema).optional(),
+    }),
+    replaces: setting({
+      flag: 'replaces',
+      placeholder: 'ID',
+      group: 'Options',
+      completes: 'member',
+      describe: 'The controller whose place the new one takes; the new host may have its address',
+      schema: text(nodeIdSchema).optional(),
+    }),
+    noWait: setting({
+      flag: 'no-wait',
+      group: 'Options',
+      describe: 'Only write the bundle; run the command again without this flag when the host is installed',
+      schema: onOff,
+    }),
+    ...shared,
+  },
+  examples: [
+    { comment: 'A fourth host', line: 'quorate deploy add 10.0.0.4' },
+    { comment: 'In place of a host that is lost', line: 'quorate deploy add 10.0.0.4 --replaces ctrl3' },
+  ],
+  async run(context, given) {
+    const { out } = context;
+    const store = openStore(given.directory);
+    const { plan, host } = withHost(readHostsPlan(store), given, store.read());
+    if (isLoopback(host.address) || plan.hosts.some(({ address }) => isLoopback(address)))
+      throw usageError(
+        'hosts cannot reach each other at a loopback address',
+        'Plan with their addresses in your network.',
+      );
+    const waits = !given.noWait && !given.dryRun;
+    if (waits) await refuseBeforeWaiting(context, given, store, host);
+    const { adoptPlan, bundleFileOf, writeBundle } = await bundles();
+    const bundle = bundleFileOf(store, host.id);
+    if (!given.dryRun) {
+      await adoptPlan(store, plan, Date.now());
+      if ((await writeBundle(store, plan, host, Date.now())) === null)
+        throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
+          remedy: `Run \`quorate deploy remove ${host.id}\`, and add the host again.`,
+        });
+    }
+    const what = `the bundle of ${host.id}${host.replaces === undefined ? '' : `, which replaces ${host.replaces}`}`;
+    const head = given.dryRun ? `Nothing was written (--dry-run). It would write ${what}` : done(out, `Wrote ${what}`);
+    if (!out.json) out.print([`${head}. Install it as root:`, ...installLines(host.address, bundle)].join('\n'));
+    const code = waits ? await join(context, given, store, host) : 0;
+    if (given.noWait) out.note('Then run this command again without --no-wait, to make it a member.');
+    if (out.json) out.printJson({ id: host.id, address: host.address, bundle, joined: waits && code === 0 });
+    return code;
+  },
+});
+
+function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
+  return replaces === undefined
+    ? { workflow: 'join', node: id, role: 'voter' }
+    : { workflow: 'replace', node: replaces, with: id, role: 'voter' };
+}
+
+/** Reports now what would otherwise fail only after the operator has installed the host. */
+async function refuseBeforeWaiting(context: CommandContext, given: Given, store: AuthStore, host: PlannedHost) {
+  refuseOtherCluster(context, given, store);
+  const workflow = workflowOf(host);
+  refuseUnconfirmed(given, workflow);
+  if (!given.yes && !context.out.canAsk)
+    throw new QuorateError('not-confirmed', 'cannot ask for confirmation: not a terminal', {
+      remedy: `Run it in a terminal, give ${inScriptOf(workflow, host.replaces)} if you are sure, or give --no-wait.`,
+    });
+  const members = await memberIds(context, given);
+  if (host.replaces !== undefined && !members.includes(host.replaces) && !members.includes(host.id))
+    throw new QuorateError('not-a-member', `${host.replaces} is not a member of the cluster`, {
+      remedy: `Run \`quorate deploy remove ${host.replaces}\`, and add the new host without --replaces.`,
+    });
+}
+
+function refuseOtherCluster(context: CommandContext, given: Given, store: AuthStore): void {
+  const { cluster } = store.read();
+  if (given.cluster !== cluster)
+    throw usageError(
+      `${store.directory} holds the cluster ${cluster}, but the command would run${inTarget(context)}`,
+      `Give --context ${cluster}.`,
+    );
+}
+
+function memberIds(context: CommandContext, given: Given): Promise<readonly string[]> {
+  return withSession(context, given, async ({ client }) =>
+    (await client.request('members.list', {})).members.map(({ id }) => id),
+  );
+}
+
+async function join(context: CommandContext, given: Given, store: AuthStore, host: PlannedHost): Promise<ExitCode> {
+  if (!(await memberIds(context, given)).includes(host.id)) {
+    await withSession(context, given, (session) =>
+      context.out.during(
+        `Waiting for ${host.id} to start on ${host.address}`,
+        untilHeard(session, host.id, context.signal),
+      ),
+    );
+    const code = await runWorkflow(context, given, workflowOf(host));
+    if (code !== 0) return code;
+  }
+  keepContext(context, store, serversOf(store.read()));
+  if (host.replaces === undefined) return 0;
+  if ((await memberIds(context, given)).includes(host.replaces))
+    throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} still is one too`, {
+      remedy: `Run \`quorate deploy remove ${host.replaces}\`.`,
+    });
+  return retire(context, store, host.replaces);
+}
+
+async function untilHeard({ client }: Session, id: string, signal: AbortSignal): Promise<void> {
+  let statuses = 0;
+  const stop = client.watchStatus(({ node, state }) => {
+    if (node === id && state !== 'starting') statuses += 1;
+  });
+  // After a few statuses, the new NATS server has its routes to all others, and the leader has heard the controller too.
+  while (statuses < 3) await sleep(lookEveryMs, undefined, { signal }).catch(() => Promise.reject(signal.reason));
+  stop();
+}
+
+/** With --json, the command prints one document of its own, and not the operation's. */
+function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowParameters): Promise<ExitCode> {
+  const { io, json } = context.out;
+  const silent = new Output({ ...io, stdout: { write: () => true } }, { json, quiet: true, noColor: true });
+  const settings = { ...given, detach: false, requestId: undefined };
+  return runOperation(json ? { ...context, out: silent } : context, settings, workflow);
+}
+
+/** Takes a controller that is no member out of the plan, and revokes its key. Can be repeated. */
+async function retire(context: CommandContext, store: AuthStore, id: string): Promise<ExitCode> {
+  const { out } = context;
+  // First, so that the revocation does not wait for the NATS server of this host.
+  await (await bundles()).adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
+  keepContext(context, store, serversOf(store.read()));
+  const revoking = revokeKeys(accessTo(store, undefined), { role: 'controller', name: id }, Date.now());
+  const revoked = await out.during(`Revoking the key of ${id}`, revoking);
+  if (serversIn(revoked, 'applied').length < revoked.servers.length || revoked.servers.length === 0)
+    throw new QuorateError(
+      'operation-failed',
+      `${id} is no member, but its key may still work: ${testedSentence(revoked)}`,
+      {
+        remedy: `When all NATS servers run, repeat the revocation: \`quorate auth revoke controller ${id}\`.`,
+      },
+    );
+  if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
+  out.note(
+    `If the host of ${id} still runs, stop its services there: systemctl disable --now quorate-controller quorate-nats`,
+  );
+  return 0;
+}
+
+export const deployRemoveCommand = defineCommand({
+  path: ['deploy', 'remove'],
+  summary: 'Remove a host from a planned cluster, and revoke its key',
+  description:
+    'If its controller is a member, this first runs `quorate members remove`, with its checks and its confirmation. It also undoes a `quorate deploy add` whose host was never installed. The host itself is not contacted.',
+  changes: always,
+  args: {
+    id: argument({
+      placeholder: 'ID',
+      required: true,
+      completes: 'controller',
+      describe: 'Id of the controller on that host',
+      schema: nodeIdSchema,
+    }),
+  },
+  settings: shared,
+  examples: [
+    { comment: 'Preview the effect', line: 'quorate deploy remove ctrl4 --dry-run' },
+    { comment: 'In a script', line: 'quorate deploy remove ctrl4 --yes --i-understand ctrl4' },
+  ],
+  async run(context, given) {
+    const { out, signal } = context;
+    const store = openStore(given.directory);
+    const { id, address } = plannedHost(readHostsPlan(store), given.id);
+    refuseOtherCluster(context, given, store);
+    const isMember = (await memberIds(context, given)).includes(id);
+    const purpose = `revoke the key of ${id} on ${address}, which is no member`;
+    let code: ExitCode = 0;
+    if (isMember) code = await runWorkflow(context, given, { workflow: 'remove', node: id });
+    else if (!given.dryRun) await confirm(out, { word: id, purpose, yes: given.yes, signal });
+    else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
+    if (code === 0 && !given.dryRun) code = await retire(context, store, id);
+    if (out.json) out.printJson({ id, address, removed: code === 0 && !given.dryRun });
+    return code;
+  },
+});

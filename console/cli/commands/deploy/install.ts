@@ -1,0 +1,223 @@
+/** `quorate deploy install` and `quorate deploy router`: make this machine a host of the cluster, or one of its routers. */
+import { existsSync } from 'node:fs';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { fail } from '../../../../messaging/finding.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { readTextFile } from '../../../../messaging/text/text-file.js';
+import type { Change } from '../../../deploy/changes.js';
+import * as at from '../../../deploy/layout.js';
+import { parseYaml } from '../../../typed-yaml.js';
+import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { hostConfigPaths } from '../../config/file.js';
+import { anyText, durationMs, onOff, path } from '../../config/setting.js';
+import { findingLines } from '../../output/operation-lines.js';
+import type { Output } from '../../output/output.js';
+import { done } from '../auth/common.js';
+import { argument, defineCommand, usageError } from '../command.js';
+import { nameOfGiven, readGiven } from '../given-file.js';
+
+const shared = {
+  dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
+  timeoutMs: setting({
+    flag: 'timeout',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'How long to wait for each service to work',
+    defaultText: '60s',
+    schema: durationMs(1_000, 3_600_000).default(60_000),
+  }),
+  yes: yesSetting,
+} as const;
+
+/** Loaded on demand, like everything that only an installation needs. */
+async function installer() {
+  const [checks, changes, services, started, system] = await Promise.all([
+    import('../../../deploy/host-checks.js'),
+    import('../../../deploy/changes.js'),
+    import('../../../deploy/services.js'),
+    import('../../../deploy/started.js'),
+    import('../../../deploy/system.js'),
+  ]);
+  return { ...checks, ...changes, ...services, ...started, ...system };
+}
+
+export const deployInstallCommand = defineCommand({
+  path: ['deploy', 'install'],
+  summary: 'Install a bundle on this host: its NATS server and its controller, as services',
+  description:
+    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is heard through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings.',
+  args: {
+    bundle: argument({
+      placeholder: 'BUNDLE',
+      required: true,
+      completes: 'file',
+      describe: 'The file that `quorate deploy plan` or `quorate deploy add` made for this host, - for standard input',
+      schema: path,
+    }),
+  },
+  settings: {
+    behindNat: setting({
+      flag: 'behind-nat',
+      group: 'Options',
+      describe: 'Install although the address in the bundle is on no network interface of this host',
+      schema: onOff,
+    }),
+    ...shared,
+  },
+  examples: [
+    { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
+    { comment: 'Install or update this host', line: 'quorate deploy install ctrl1.bundle' },
+  ],
+  async run({ out, env, signal }, given) {
+    const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
+    const text = await readGiven(given.bundle, {
+      bytesMax: bundleBytesMax,
+      remedy: 'Copy the bundle of this host here.',
+    });
+    const bundle = decodeBundle(text, nameOfGiven(given.bundle));
+    const host = await installer();
+    const report = new Report(out, bundle.id, given.dryRun);
+    report.check(host.systemFindings());
+    const natsProgram = host.findNatsProgram(env);
+    report.check([
+      ...host.natsProgramFindings(natsProgram),
+      ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
+      host.occupancyFinding(bundle, host.readOccupancy()),
+      ...(await host.portFindings(bundle)),
+    ]);
+    const nats = host.natsService(bundle, natsProgram ?? '');
+    // The record comes first, so that an interrupted installation is recognised as this one.
+    const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
+    report.apply(host.changesFor([first, host.controllerService(bundle)]));
+    const patience = { timeoutMs: given.timeoutMs, signal };
+    await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
+    if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
+  },
+});
+
+export const deployRouterCommand = defineCommand({
+  path: ['deploy', 'router'],
+  summary: 'Enrol this machine as a router, and run the reference router as a service',
+  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. It can be run again with the same token.`,
+  settings: {
+    token: setting({
+      flag: 'token',
+      env: 'QUORATE_ENROL_TOKEN',
+      placeholder: 'TOKEN',
+      group: 'Options',
+      describe: 'The token that `quorate auth enrol router NAME` printed',
+      schema: anyText.optional(),
+    }),
+    tokenFrom: setting({
+      flag: 'token-from',
+      placeholder: 'FILE',
+      group: 'Options',
+      completes: 'file',
+      describe: 'File that holds the token, - for standard input',
+      schema: path.optional(),
+    }),
+    ...shared,
+  },
+  examples: [{ comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' }],
+  async run({ out, signal }, given) {
+    if ((given.token === undefined) === (given.tokenFrom === undefined))
+      throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');
+    const [{ decodeToken }, { enrol }] = await Promise.all([
+      import('../../../auth/token.js'),
+      import('../../../auth/enrol.js'),
+    ]);
+    const token = decodeToken(given.token ?? (await readGiven(given.tokenFrom ?? '')));
+    const host = await installer();
+    const report = new Report(out, token.router, given.dryRun);
+    report.check([...host.systemFindings(), ...otherRouterFindings(token)]);
+    const user = at.users.quorate;
+    report.apply(host.userChanges({ user, home: at.dataFolder }));
+    // Also after a failure, because a router that runs already must be able to read what was written.
+    const handOver = (): void => {
+      if (existsSync(at.routerFolder))
+        host.run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
+    };
+    const enrolled = given.dryRun
+      ? null
+      : await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
+    report.apply([{ title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
+    const config = enrolled === null ? `router: { id: "${token.router}" }` : readTextFile(enrolled.configFile);
+    report.apply(host.changesFor([host.routerService(config)]));
+    const patience = { timeoutMs: given.timeoutMs, signal };
+    await report.end(() => out.during(`Waiting for ${token.router}`, host.awaitRouter(token.router, patience)));
+  },
+});
+
+function otherRouterFindings(token: { readonly cluster: string; readonly router: string }): readonly Finding[] {
+  const file = hostConfigPaths.router;
+  if (!existsSync(file)) return [];
+  const held: { cluster?: unknown; router?: { id?: unknown } } = Object(parseYaml(readTextFile(file), { texts: true }));
+  if (held.cluster === token.cluster && held.router?.id === token.router) return [];
+  return [
+    fail(
+      'installed',
+      `${file} belongs to another router`,
+      `To reuse this machine, run \`systemctl disable --now quorate-router\`, and move ${file} and ${at.routerFolder} away.`,
+    ),
+  ];
+}
+
+/** A first installation has many more, which are summed up in one line. */
+const pathsShownMax = 8;
+
+/** Shows the checks and changes of an installation as they happen, or as one JSON document at the end. */
+class Report {
+  readonly #out: Output;
+  readonly #id: string;
+  readonly #dryRun: boolean;
+  readonly #findings: Finding[] = [];
+  readonly #changes = new Set<string>();
+
+  constructor(out: Output, id: string, dryRun: boolean) {
+    this.#out = out;
+    this.#id = id;
+    this.#dryRun = dryRun;
+  }
+
+  /** @throws QuorateError `check-failed` */
+  check(findings: readonly Finding[]): void {
+    this.#findings.push(...findings);
+    const failed = findings.find(({ outcome }) => outcome === 'fail');
+    for (const line of findingLines(
+      this.#out,
+      findings.filter((each) => each !== failed),
+    ))
+      this.#out.note(line);
+    if (failed === undefined) return;
+    throw new QuorateError('check-failed', `${failed.sentence}; nothing was changed`, {
+      remedy: failed.remedy,
+      details: { findings: this.#findings },
+    });
+  }
+
+  apply(changes: readonly Change[]): void {
+    const out = this.#out;
+    const due = changes.filter(({ title }) => !this.#changes.has(title));
+    const paths = due.filter(({ isOfPath }) => isOfPath === true);
+    for (const change of due) {
+      this.#changes.add(change.title);
+      if (this.#dryRun) {
+        if (!out.json) out.print(`  would ${change.title}`);
+        continue;
+      }
+      change.apply();
+      if (paths.length <= pathsShownMax || !paths.includes(change)) out.note(`  ${done(out, change.title)}`);
+      else if (change === paths.at(-1)) out.note(`  ${done(out, `write ${paths.length} files and folders`)}`);
+    }
+  }
+
+  async end(verify: () => Promise<Finding>): Promise<void> {
+    const out = this.#out;
+    if (this.#changes.size === 0) out.note('Nothing needs to change.');
+    const seen = this.#dryRun ? [] : [await verify()];
+    const findings = [...this.#findings, ...seen];
+    if (out.json) out.printJson({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes] });
+    else if (this.#dryRun) out.print('Nothing was changed (--dry-run).');
+    else out.print(findingLines(out, seen).join('\n').trimStart());
+  }
+}

@@ -1,0 +1,305 @@
+/** `quorate deploy plan`: makes the keys of a cluster, the files for its hosts or for Kubernetes, and the operator's context. */
+import { isDeepStrictEqual } from 'node:util';
+import * as z from 'zod';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { isLoopback } from '../../../../messaging/nats/security.js';
+import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { identityOf, serversOf } from '../../../auth/deployment.js';
+import { hostSchema } from '../../../auth/host.js';
+import type { AuthStore } from '../../../auth/store.js';
+import {
+  firstPlan,
+  type HostsPlan,
+  type KubernetesPlan,
+  type Plan,
+  readPlan,
+  stayingHosts,
+  votersMax,
+  writePlan,
+} from '../../../deploy/plan.js';
+import { plural } from '../../../presentation/format.js';
+import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';
+import { done, folderSetting, openStore } from '../auth/common.js';
+import { type CommandContext, defineCommand, defineGroup, usageError } from '../command.js';
+import { admin, installLines, keepContext, refuseForeignContext, shortPath } from './common.js';
+
+export const deployGroup = defineGroup({
+  path: ['deploy'],
+  summary: 'Set up a secure cluster: one command to plan it, and one on each host',
+  description: 'docs/deployment.md goes through all of them.',
+  examples: [
+    { comment: 'On your machine', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
+    { comment: 'On each host, as root', line: 'quorate deploy install ctrl1.bundle' },
+  ],
+});
+
+const defaultNatsImage = 'docker.io/library/nats:2.10.27';
+const imageSchema = text(z.string().regex(/^[A-Za-z0-9][\w.:/@-]*$/, 'is not the name of a container image'));
+const namespaceSchema = text(
+  z.string().regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'must be 1 to 63 of a-z 0-9 -, without - at either end'),
+);
+const hostsSchema = z.union([z.undefined(), list(text(hostSchema))]);
+
+const settings = {
+  cluster: setting({
+    flag: 'cluster',
+    placeholder: 'NAME',
+    group: 'Options',
+    describe: 'Name of the new cluster, and of its context',
+    schema: text(identifierSchema.regex(/^[A-Za-z0-9]/, 'must begin with a letter or a digit')).optional(),
+  }),
+  hosts: setting({
+    flag: 'hosts',
+    placeholder: 'HOST,...',
+    repeatable: true,
+    group: 'Options',
+    describe: 'Names or addresses of the hosts, as routers, operators and the hosts themselves reach them',
+    schema: hostsSchema,
+  }),
+  kubernetes: setting({
+    flag: 'kubernetes',
+    group: 'Options',
+    describe: 'Make manifests for Kubernetes in place of bundles for hosts',
+    schema: onOff,
+  }),
+  image: setting({
+    flag: 'image',
+    placeholder: 'IMAGE',
+    group: 'Options',
+    describe: 'Kubernetes: the image that you have built from deploy/container/Containerfile',
+    schema: imageSchema.optional(),
+  }),
+  natsImage: setting({
+    flag: 'nats-image',
+    placeholder: 'IMAGE',
+    group: 'Options',
+    describe: 'Kubernetes: the image of nats-server',
+    defaultText: defaultNatsImage,
+    schema: imageSchema.optional(),
+  }),
+  namespace: setting({
+    flag: 'kube-namespace',
+    placeholder: 'NAME',
+    group: 'Options',
+    describe: 'Kubernetes: a namespace for this cluster alone',
+    defaultText: 'quorate',
+    schema: namespaceSchema.optional(),
+  }),
+  replicas: setting({
+    flag: 'replicas',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'Kubernetes: number of controllers',
+    defaultText: '3',
+    schema: integer(1, votersMax).optional(),
+  }),
+  externalHosts: setting({
+    flag: 'external-hosts',
+    placeholder: 'HOST,...',
+    repeatable: true,
+    group: 'Options',
+    describe: 'Kubernetes: names under which you expose NATS, for its certificate and your context',
+    defaultText: '127.0.0.1, through kubectl port-forward',
+    schema: hostsSchema,
+  }),
+  directory: folderSetting,
+  dryRun: dryRunSetting(),
+  yes: yesSetting,
+} as const;
+type Given = SettingValues<typeof settings>;
+
+export const deployPlanCommand = defineCommand({
+  path: ['deploy', 'plan'],
+  summary: 'Plan a cluster: its keys, a bundle for each host, and your context',
+  description:
+    'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. It contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay.',
+  settings,
+  examples: [
+    { comment: 'Three hosts', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
+    {
+      comment: 'In Kubernetes',
+      line: 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.3.0',
+    },
+    { comment: 'New bundles, before the certificates expire', line: 'quorate deploy plan' },
+  ],
+  async run(context, given) {
+    const { out } = context;
+    const store = openStore(given.directory);
+    const cluster = clusterOf(store, given);
+    const plan = planOf(readPlan(store), given);
+    if (!store.exists()) refuseForeignContext(context, store, cluster);
+    const made = await (plan.platform === 'systemd'
+      ? forHosts(store, cluster, plan, given.dryRun)
+      : forKubernetes(store, cluster, plan, given.dryRun));
+    const flag = given.dryRun ? '' : keepContext(context, store, made.servers);
+    report(context, { ...made, cluster, store, status: `quorate status${flag}` }, given.dryRun);
+    const voters = plan.platform === 'systemd' ? stayingHosts(plan).length : plan.replicas;
+    if (voters < 3) out.warn(`a cluster of ${plural(voters, 'controller')} survives no failure; three survive one`);
+  },
+});
+
+function clusterOf(store: AuthStore, given: Given): string {
+  if (!store.exists()) {
+    if (given.cluster !== undefined) return given.cluster;
+    throw usageError(
+      `${store.directory} holds no deployment, and --cluster is missing`,
+      'Give --cluster NAME and --hosts for a new cluster, or --dir for the folder of an existing one.',
+    );
+  }
+  const { cluster } = store.read();
+  if (readPlan(store) !== null && (given.cluster ?? cluster) === cluster) return cluster;
+  const made = readPlan(store) === null ? ', made by `quorate auth init`' : '';
+  throw new QuorateError('already-exists', `${store.directory} holds the cluster ${cluster}${made}`, {
+    remedy: 'Choose another folder with --dir.',
+  });
+}
+
+/** The first plan, or the stored one with the options that may change. */
+function planOf(stored: Plan | null, given: Given): Plan {
+  const isKubernetes = given.kubernetes || stored?.platform === 'kubernetes';
+  if (isKubernetes && (given.hosts !== undefined || stored?.platform === 'systemd'))
+    throw usageError('a plan is either for hosts or for Kubernetes', 'Leave out one of them, or choose another --dir.');
+  if (isKubernetes) return kubernetesPlanOf(stored?.platform === 'kubernetes' ? stored : null, given);
+  const only = (['image', 'natsImage', 'namespace', 'replicas', 'externalHosts'] as const).find(
+    (name) => given[name] !== undefined,
+  );
+  if (only !== undefined) throw usageError(`--${settings[only].flag} is for Kubernetes`, 'Give --kubernetes too.');
+  if (stored?.platform !== 'systemd') return firstPlan(checkedHosts(given.hosts));
+  const addresses = stayingHosts(stored).map(({ address }) => address);
+  if (given.hosts === undefined || isDeepStrictEqual(given.hosts.toSorted(), addresses.toSorted())) return stored;
+  throw new QuorateError('already-exists', `the cluster is planned for ${addresses.join(', ')}`, {
+    remedy:
+      'Change its hosts with `quorate deploy add` and `quorate deploy remove`. If no host is installed yet, delete the folder and plan again.',
+  });
+}
+
+function checkedHosts(hosts: readonly string[] | undefined): readonly string[] {
+  if (hosts === undefined)
+    throw usageError('--hosts is missing', 'Give the addresses of three hosts, or --kubernetes.');
+  const twice = hosts.find(
+    (host, place) => hosts.findIndex((each) => each.toLowerCase() === host.toLowerCase()) < place,
+  );
+  if (twice !== undefined) throw usageError(`--hosts names ${twice} twice`, 'Each controller needs a host of its own.');
+  if (hosts.length > votersMax)
+    throw usageError(
+      `--hosts names ${hosts.length} hosts; a cluster has at most ${votersMax} voters`,
+      'Three or five are usual.',
+    );
+  const unreachable = hosts.find(
+    (host) => host === '0.0.0.0' || host === '::' || (hosts.length > 1 && isLoopback(host)),
+  );
+  if (unreachable !== undefined)
+    throw usageError(
+      `other machines cannot reach a host at ${unreachable}`,
+      'Give its address in your network. `quorate demo` runs a cluster on one machine.',
+    );
+  return hosts;
+}
+
+function kubernetesPlanOf(stored: KubernetesPlan | null, given: Given): KubernetesPlan {
+  const image = given.image ?? stored?.image;
+  if (image === undefined)
+    throw usageError(
+      '--image is missing',
+      'Build deploy/container/Containerfile, push it to your registry, and name it.',
+    );
+  if (stored !== null && (given.namespace ?? stored.namespace) !== stored.namespace)
+    throw new QuorateError('already-exists', `the cluster is planned for the namespace ${stored.namespace}`, {
+      remedy: 'Its volumes cannot move to another one. For a second cluster, choose another folder with --dir.',
+    });
+  return {
+    platform: 'kubernetes',
+    namespace: given.namespace ?? stored?.namespace ?? 'quorate',
+    image,
+    natsImage: given.natsImage ?? stored?.natsImage ?? defaultNatsImage,
+    replicas: given.replicas ?? stored?.replicas ?? 3,
+    externalHosts: given.externalHosts ?? stored?.externalHosts ?? [],
+  };
+}
+
+interface Made {
+  readonly hosts: readonly { readonly id: string; readonly address: string; readonly bundle: string | null }[];
+  readonly manifests: string | null;
+  /** Where the operator reaches NATS. */
+  readonly servers: readonly string[];
+  /** What to do next. */
+  readonly lines: readonly string[];
+}
+
+const defaultPort = 4222;
+
+/** The plan is stored first, so that an interrupted run can be repeated. */
+async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: readonly string[]): Promise<void> {
+  const { addIdentity, createOperatorDeployment } = await import('../../../auth/operator/index.js');
+  const now = Date.now();
+  writePlan(store, plan);
+  if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });
+  const deployment = store.read();
+  const wasRevoked = deployment.revoked.some(({ role, name }) => role === admin.role && name === admin.name);
+  if (identityOf(deployment, admin.role, admin.name) === undefined && !wasRevoked) await addIdentity(store, admin, now);
+}
+
+async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
+  const { bundleFileOf, writeBundle } = await import('../../../deploy/write-bundles.js');
+  const addresses = stayingHosts(plan).map(({ address }) => address);
+  if (!dryRun) await createKeys(store, cluster, plan, addresses);
+  const hosts: Made['hosts'][number][] = [];
+  for (const host of stayingHosts(plan)) {
+    const bundle = dryRun ? bundleFileOf(store, host.id) : await writeBundle(store, plan, host, Date.now());
+    hosts.push({ id: host.id, address: host.address, bundle });
+  }
+  const lines = hosts.flatMap(({ id, address, bundle }) =>
+    bundle === null ? [`  # The key of ${id} is revoked: quorate deploy remove ${id}`] : installLines(address, bundle),
+  );
+  const servers = serversOf({ hosts: addresses, port: defaultPort });
+  return {
+    hosts,
+    manifests: null,
+    servers,
+    lines: ['Copy each bundle to its host, and install it as root:', ...lines],
+  };
+}
+
+async function forKubernetes(store: AuthStore, cluster: string, plan: KubernetesPlan, dryRun: boolean): Promise<Made> {
+  const { manifestsFileOf, natsHostsOf, writeManifests } = await import('../../../deploy/kubernetes.js');
+  if (!dryRun) await createKeys(store, cluster, plan, natsHostsOf(plan));
+  const manifests = dryRun ? manifestsFileOf(store) : await writeManifests(store, plan, Date.now());
+  const isExposed = plan.externalHosts.length > 0;
+  const forward = `  kubectl --namespace ${plan.namespace} port-forward service/quorate-nats ${defaultPort} &`;
+  return {
+    hosts: [],
+    manifests,
+    servers: serversOf({ hosts: isExposed ? plan.externalHosts : ['127.0.0.1'], port: defaultPort }),
+    lines: [
+      'Apply the manifests:',
+      `  kubectl apply -f ${shellWord(shortPath(manifests))}`,
+      ...(isExposed ? [] : [forward]),
+    ],
+  };
+}
+
+function report(
+  { out }: CommandContext,
+  { store, cluster, hosts, manifests, lines, status }: Made & { store: AuthStore; cluster: string; status: string },
+  dryRun: boolean,
+): void {
+  if (out.json) {
+    out.printJson({ directory: store.directory, cluster, hosts, manifests, dryRun });
+    return;
+  }
+  const folder = shortPath(store.directory);
+  const held = `the keys of the cluster ${cluster}, and ${manifests === null ? plural(hosts.length, 'bundle') : 'its manifests'}`;
+  out.print(
+    [
+      dryRun ? `Nothing was written (--dry-run). ${folder} would hold ${held}.` : done(out, `${folder} holds ${held}`),
+      out.style('dim', '  Back it up, and let nobody else read it: it gives full access.'),
+      '',
+      ...lines,
+      '',
+      'Then, on this machine:',
+      `  ${status}`,
+    ].join('\n'),
+  );
+}

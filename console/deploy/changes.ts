@@ -1,0 +1,151 @@
+/**
+ * Compares a host with the description of its services, and lists the changes that are still needed. So an installation can be
+ * shown without being made, interrupted at any point, and repeated.
+ */
+import {
+  chmodSync,
+  closeSync,
+  fchmodSync,
+  fchownSync,
+  fsyncSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  writeFileSync,
+} from 'node:fs';
+import { QuorateError } from '../../messaging/errors.js';
+import { reasonOf } from '../../messaging/text/text-file.js';
+import type { HostFile, Ownership, Service } from './services.js';
+import { idOf, outputOf, run, stopped, unitState } from './system.js';
+
+export interface Change {
+  /** In the imperative, such as `create the user quorate`. */
+  readonly title: string;
+  /** It changes one file or folder. */
+  readonly isOfPath?: boolean;
+  apply(): void;
+}
+
+export function changesFor(services: readonly Service[]): readonly Change[] {
+  const all = services.map((service) => {
+    const files = service.files.map((file) => ({ file, changes: fileChanges(file) }));
+    const isChanged = files.some(({ file, changes }) => changes.length > 0 && file.isLive !== true);
+    return {
+      prepare: [
+        ...userChanges(service),
+        ...service.folders.flatMap(folderChanges),
+        ...files.flatMap(({ changes }) => changes),
+      ],
+      start: unitChanges(service, isChanged),
+    };
+  });
+  const changes = [...all.flatMap(({ prepare }) => prepare), ...all.flatMap(({ start }) => start)];
+  // Services share the folder of the configuration.
+  return [...new Map(changes.map((change) => [change.title, change])).values()];
+}
+
+export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): readonly Change[] {
+  if (idOf('passwd', user) !== null) return [];
+  const group = idOf('group', user) === null ? ['--user-group'] : ['--gid', user];
+  const options = ['--system', ...group, '--no-create-home', '--home-dir', home, '--shell', '/usr/sbin/nologin'];
+  return [{ title: `create the user ${user}`, apply: () => run('useradd', ...options, user) }];
+}
+
+/** Links are refused, because root must not be led elsewhere from a folder that a service may write. */
+function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found === undefined || (kind === 'file' ? found.isFile() : found.isDirectory())) return found;
+  throw new QuorateError('invalid-path', `${path} is not an ordinary ${kind}`, {
+    remedy: 'Move it away. To keep data on another disk, mount that disk there.',
+  });
+}
+
+function idsOf({ owner = 'root', group = 'root' }: Ownership): readonly [number, number] {
+  return [idOf('passwd', owner) ?? -1, idOf('group', group) ?? -1];
+}
+
+function isOwnedAs(found: Stats, wanted: Ownership): boolean {
+  const [uid, gid] = idsOf(wanted);
+  // A service chooses the modes of its own files.
+  const isOpen = wanted.owner === undefined ? (found.mode & 0o777) !== wanted.mode : (found.mode & 0o007) !== 0;
+  return found.uid === uid && found.gid === gid && !isOpen;
+}
+
+function described({ path, mode, owner = 'root', group = 'root' }: Ownership): string {
+  return `${path} (0${mode.toString(8)} ${owner}:${group})`;
+}
+
+function folderChanges(folder: Ownership): readonly Change[] {
+  const found = statOf(folder.path, 'folder');
+  if (found !== undefined && isOwnedAs(found, folder)) return [];
+  const apply = (): void => {
+    mkdirSync(folder.path, { recursive: true, mode: 0o700 });
+    lchownSync(folder.path, ...idsOf(folder));
+    chmodSync(folder.path, folder.mode);
+  };
+  return [onFiles(`${found === undefined ? 'create' : 'protect'} ${described(folder)}`, apply)];
+}
+
+export function fileChanges(file: HostFile): readonly Change[] {
+  const found = statOf(file.path, 'file');
+  const present = found === undefined ? null : readFileSync(file.path, 'utf8');
+  const text = file.content(present);
+  if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
+  return [onFiles(`${text === present ? 'protect' : 'write'} ${described(file)}`, () => replaceFile(file, text))];
+}
+
+/** The new file has its owner and mode before it has its name. */
+function replaceFile(file: Ownership, text: string): void {
+  const beside = `${file.path}.new`;
+  rmSync(beside, { force: true });
+  const descriptor = openSync(beside, 'wx', 0o600);
+  try {
+    writeFileSync(descriptor, text);
+    fchownSync(descriptor, ...idsOf(file));
+    fchmodSync(descriptor, file.mode);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(beside, file.path);
+}
+
+function onFiles(title: string, work: () => void): Change {
+  const apply = (): void => {
+    try {
+      work();
+    } catch (error) {
+      throw new QuorateError('operation-failed', `could not ${title}: ${reasonOf(error)}`, {
+        remedy: 'Correct that, and run the same command again: it continues where it stopped.',
+        cause: error,
+      });
+    }
+  };
+  return { title, isOfPath: true, apply };
+}
+
+function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Change[] {
+  const { isActive, isEnabled, startedAt } = unitState(unit);
+  // An interrupted installation, or the operator, may have changed a file since the start. The service rewrites its own files.
+  const isNewer = ({ path, owner }: HostFile): boolean =>
+    owner === undefined && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
+  const enable = { title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
+  const start = {
+    title: `${isActive ? 'restart' : 'start'} ${unit}`,
+    apply(): void {
+      run('systemctl', 'daemon-reload');
+      // A unit that has failed too often is not started otherwise.
+      if (!isActive) outputOf('systemctl', 'reset-failed', unit);
+      if (outputOf('systemctl', 'restart', unit) !== null) return;
+      // Without a start there is no log; systemctl then says why it refuses, as for a masked unit.
+      if (unitState(unit).invocation !== '') throw stopped(unit);
+      run('systemctl', 'restart', unit);
+    },
+  };
+  return [...(isEnabled ? [] : [enable]), ...(isActive && !isChanged && !files.some(isNewer) ? [] : [start])];
+}

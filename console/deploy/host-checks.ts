@@ -1,0 +1,162 @@
+/** The checks before an installation. They only look at the host. */
+import { lookup } from 'node:dns/promises';
+import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import * as z from 'zod';
+import { fail, ok } from '../../messaging/finding.js';
+import { isLoopback } from '../../messaging/nats/security.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+import { readTextFile } from '../../messaging/text/text-file.js';
+import { hostConfigPaths } from '../cli/config/file.js';
+import { oldVersionFindings } from '../nats-check/judge.js';
+import { program } from '../place.js';
+import type { Bundle } from './bundle.js';
+import * as at from './layout.js';
+import type { HostFile } from './services.js';
+import { outputOf, systemFolders, unitState } from './system.js';
+
+/** Without these, nothing else can be checked. */
+export function systemFindings(): readonly Finding[] {
+  if (!existsSync('/run/systemd/system'))
+    return [
+      fail(
+        'systemd',
+        'this machine is not run by systemd',
+        'See "As a container" and "By hand" in docs/deployment.md; `quorate demo` runs a cluster on any machine.',
+      ),
+    ];
+  if (process.getuid?.() !== 0) return [fail('root', 'only root can install a service', 'Run it again with sudo.')];
+  return [process.execPath, program].flatMap(reachFindings);
+}
+
+/** The units hide home and temporary folders from their services. */
+export function reachFindings(file: string): readonly Finding[] {
+  const remedy = 'Install it for the whole system, below /usr or /opt, and readable by all users.';
+  if (/^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
+    return [fail('programs', `a service cannot run ${file}: home and temporary folders are hidden from it`, remedy)];
+  for (let path = file; path !== '/'; path = dirname(path))
+    if ((statSync(path).mode & (path === file ? 0o004 : 0o001)) === 0)
+      return [fail('programs', `a service cannot run ${file}: other users have no access to ${path}`, remedy)];
+  return [];
+}
+
+export function findNatsProgram(env: NodeJS.ProcessEnv): string | null {
+  const folders = [...(env['PATH'] ?? '').split(delimiter).filter((each) => each.startsWith('/')), ...systemFolders];
+  const named = env['NATS_SERVER'];
+  const found = (named ? [named] : folders.map((folder) => join(folder, 'nats-server'))).find((file) => {
+    try {
+      accessSync(file, constants.X_OK);
+      return statSync(file).isFile();
+    } catch {
+      return false;
+    }
+  });
+  return found === undefined ? null : realpathSync(found);
+}
+
+export function natsProgramFindings(file: string | null): readonly Finding[] {
+  const version = file === null ? undefined : /v(\d+\.\d+\.\S+)/.exec(outputOf(file, '--version') ?? '')?.[1];
+  if (file === null || version === undefined)
+    return [
+      fail(
+        'nats-server',
+        file === null ? 'nats-server is not installed' : `${file} does not run as nats-server`,
+        'Debian 13, Ubuntu 24.04: `apt-get install nats-server && systemctl disable --now nats-server`. Elsewhere: put a release from https://github.com/nats-io/nats-server/releases into /usr/local/bin.',
+      ),
+    ];
+  const problems = [...reachFindings(file), ...oldVersionFindings('this host', version)];
+  return problems.length > 0 ? problems : [ok('nats-server', `${file} is nats-server ${version}`)];
+}
+
+/** Two hosts with the same bundle would be two controllers with the same id. */
+export async function addressFinding({ address, id }: Bundle): Promise<Finding> {
+  const own = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map((each) => each.address));
+  const found = (await lookup(address, { all: true }).catch(() => [])).map((each) => each.address);
+  if (found.some((each) => own.includes(each) || isLoopback(each))) return ok('address', `this host is ${address}`);
+  const has = own.filter((each) => !isLoopback(each) && !each.startsWith('fe80:')).join(', ') || 'no address';
+  return fail(
+    'address',
+    `the bundle of ${id} is for ${address}, ${found.length === 0 ? 'whose name is not found' : `and this host has ${has}`}`,
+    `Use the bundle of this host. If ${address} does lead here, through NAT, give --behind-nat.`,
+  );
+}
+
+export async function portFindings({ ports }: Bundle): Promise<readonly Finding[]> {
+  if (unitState(at.units.nats).isActive) return [];
+  const isFree = await Promise.all(ports.map(canListen));
+  const used = ports.filter((_port, place) => isFree[place] === false);
+  if (used.length === 0) return [ok('ports', `the ports ${ports.join(', ')} are free`)];
+  const remedy = unitState('nats-server.service').isActive
+    ? "Stop the distribution's own NATS service, unless something needs it: `systemctl disable --now nats-server`."
+    : 'Stop that process; `ss --listening --tcp --processes` names it.';
+  return [fail('ports', `another process listens on port ${used.join(', ')}`, remedy)];
+}
+
+function canListen(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen(port, () => server.close(() => resolve(true)));
+  });
+}
+
+const recordSchema = z.object({ cluster: z.string(), account: z.string(), id: z.string(), madeAt: z.number() });
+export type Installed = z.infer<typeof recordSchema>;
+
+export function recordOf({ cluster, account, id, madeAt }: Bundle): HostFile {
+  const text = `${JSON.stringify({ cluster, account, id, madeAt } satisfies Installed, null, 2)}\n`;
+  return { path: at.recordFile, mode: 0o644, content: () => text, isLive: true };
+}
+
+export interface Occupancy {
+  readonly installed: Installed | null;
+  /** A config file or data directory of a controller; null if there is none. */
+  readonly leftover: string | null;
+  readonly hasKey: boolean;
+}
+
+export function readOccupancy(): Occupancy {
+  const hasData = existsSync(at.dataFolder) && readdirSync(at.dataFolder).some((name) => name !== 'lost+found');
+  const config = hostConfigPaths.controller;
+  return {
+    installed: readRecord(),
+    leftover: existsSync(config) ? config : hasData ? at.dataFolder : null,
+    hasKey: existsSync(at.credsFile),
+  };
+}
+
+function readRecord(): Installed | null {
+  try {
+    return recordSchema.parse(JSON.parse(readTextFile(at.recordFile)));
+  } catch {
+    return null;
+  }
+}
+
+const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
+
+/** An installation only updates its own controller. Pure. */
+export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }: Occupancy): Finding {
+  const check = 'installed';
+  if (installed === null && leftover !== null)
+    return fail(check, `${leftover} belongs to a controller that no bundle has installed`, clearHost);
+  if (installed !== null && (installed.account !== bundle.account || installed.id !== bundle.id)) {
+    const other = installed.account === bundle.account ? 'the cluster' : 'another deployment, named';
+    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, clearHost);
+  }
+  if (installed !== null && installed.madeAt > bundle.madeAt)
+    return fail(
+      check,
+      `a later bundle of ${bundle.id} is installed, made at ${new Date(installed.madeAt).toISOString()}`,
+      'Use that one, or make a new one with `quorate deploy plan`.',
+    );
+  if (bundle.keyFiles.length === 0 && !hasKey)
+    return fail(
+      check,
+      `the bundle has no key, because ${bundle.id} has created its own on its host`,
+      `For a new machine, run \`quorate deploy add ${bundle.address} --replaces ${bundle.id}\`.`,
+    );
+  return ok(check, installed === null ? 'this host has no controller yet' : `this host has ${bundle.id} already`);
+}

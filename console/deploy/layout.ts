@@ -1,0 +1,22 @@
+/** Where things are on a host. The units in `deploy/systemd` name the same paths and users. */
+export const configFolder = '/etc/quorate';
+export const authorityFile = `${configFolder}/ca.pem`;
+/** The controller may write here, because it stores its own next key. */
+export const keysFolder = `${configFolder}/keys`;
+export const credsFile = `${keysFolder}/controller.creds`;
+export const natsFolder = `${configFolder}/nats`;
+/** The operator's own settings of nats-server, which no installation overwrites. */
+export const natsLocalFile = 'local.conf';
+/** Says which bundle was installed. */
+export const recordFile = `${configFolder}/installed.json`;
+export const dataFolder = '/var/lib/quorate';
+export const natsStateFolder = '/var/lib/quorate-nats';
+export const routerFolder = '/var/lib/quorate-router';
+export const unitFolder = '/etc/systemd/system';
+
+export const units = {
+  nats: 'quorate-nats.service',
+  controller: 'quorate-controller.service',
+  router: 'quorate-router.service',
+} as const;
+export const users = { nats: 'quorate-nats', quorate: 'quorate' } as const;

@@ -1,0 +1,185 @@
+/** Describes the services of a host as data: users, folders, files and units. Reads only the units that the package ships. */
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { QuorateError } from '../../messaging/errors.js';
+import { issuedAtOf } from '../../messaging/nats/creds.js';
+import { readTextFile } from '../../messaging/text/text-file.js';
+import { hostConfigPaths } from '../cli/config/file.js';
+import { packageRoot, program } from '../place.js';
+import type { Bundle } from './bundle.js';
+import * as at from './layout.js';
+
+export interface Ownership {
+  readonly path: string;
+  readonly mode: number;
+  /** Default: root. */
+  readonly owner?: string;
+  readonly group?: string;
+}
+
+export interface HostFile extends Ownership {
+  /** What the file should hold, given what it holds; null: it does not exist. */
+  content(present: string | null): string;
+  /** A change needs no restart of the service. */
+  readonly isLive?: boolean;
+}
+
+export interface Service {
+  readonly unit: string;
+  readonly user: string;
+  readonly home: string;
+  /** Parents come first. */
+  readonly folders: readonly Ownership[];
+  readonly files: readonly HostFile[];
+}
+
+const configFolder: Ownership = { path: at.configFolder, mode: 0o755 };
+
+export function natsService({ natsFiles, natsState }: Bundle, natsProgram: string): Service {
+  const user = at.users.nats;
+  const readable = (name: string, content: HostFile['content']): HostFile => {
+    return { path: join(at.natsFolder, name), mode: 0o640, group: user, content };
+  };
+  const own = (name: string, mode: number): Ownership => {
+    return { path: join(at.natsStateFolder, name), mode, owner: user, group: user };
+  };
+  const local =
+    '# Your own settings of nats-server, such as `websocket { … }`. `quorate deploy install` keeps this file.\n';
+  const command = [natsProgram, '--config', join(at.natsFolder, 'nats-server.conf')];
+  const unit = unitOf(at.units.nats, command);
+  return {
+    unit: at.units.nats,
+    user,
+    home: at.natsStateFolder,
+    folders: [
+      configFolder,
+      { path: at.natsFolder, mode: 0o750, group: user },
+      own('', 0o700),
+      own('resolver', 0o700),
+      unit.folder,
+    ],
+    files: [
+      ...natsFiles.map(({ name, text }) => readable(name, () => text)),
+      readable(at.natsLocalFile, (present) => present ?? local),
+      // The server's own copy of the account may hold later revocations than the bundle's.
+      ...natsState.map(({ name, text }) => ({
+        ...own(name, 0o600),
+        content: (present: string | null) => present ?? text,
+        isLive: true,
+      })),
+      ...unit.files,
+    ],
+  };
+}
+
+export function controllerService(bundle: Bundle): Service {
+  const user = at.users.quorate;
+  const config = hostConfigPaths.controller;
+  const unit = unitOf(at.units.controller, [process.execPath, program, 'node', '--config', config]);
+  return {
+    unit: at.units.controller,
+    user,
+    home: at.dataFolder,
+    folders: [configFolder, { path: at.keysFolder, mode: 0o700, owner: user, group: user }, unit.folder],
+    files: [
+      { path: at.authorityFile, mode: 0o644, content: () => bundle.authority },
+      ...bundle.keyFiles.map(({ name, text }) => ({
+        path: join(at.keysFolder, name),
+        mode: 0o600,
+        owner: user,
+        group: user,
+        content: (present: string | null) => laterKey(present, text),
+      })),
+      { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
+      ...unit.files,
+    ],
+  };
+}
+
+/** `enrolled`: the config file that the enrolment has written into the router's own folder. */
+export function routerService(enrolled: string): Service {
+  const config = hostConfigPaths.router;
+  const unit = unitOf(at.units.router, [process.execPath, program, 'router', '--config', config]);
+  return {
+    unit: at.units.router,
+    user: at.users.quorate,
+    home: at.dataFolder,
+    folders: [configFolder, unit.folder],
+    files: [{ path: config, mode: 0o644, content: (present) => routerConfig(enrolled, present) }, ...unit.files],
+  };
+}
+
+/** A controller rotates its key on its host, and an older bundle must not bring the revoked one back. */
+export function laterKey(present: string | null, offered: string): string {
+  const [presentAt, offeredAt] = [issuedAtOf(present ?? ''), issuedAtOf(offered)];
+  return present !== null && presentAt !== null && offeredAt !== null && presentAt >= offeredAt ? present : offered;
+}
+
+const controllerDefaults = `# \`quorate deploy install\` sets the connection, the id and the keys here, and keeps all other settings.
+cluster:
+nats:
+credsFile:
+tls:
+  caFile:
+node:
+  id:
+  dataDir: ${at.dataFolder}
+  backup:
+    every: 6h
+    keep: 28
+`;
+
+export function controllerConfig({ cluster, servers, id, bootstrapExpect }: Bundle, present: string | null): string {
+  return withSettings(present ?? controllerDefaults, hostConfigPaths.controller, {
+    cluster,
+    nats: servers,
+    credsFile: at.credsFile,
+    'tls.caFile': at.authorityFile,
+    'node.id': id,
+    'node.routerSigningKeyFile': join(at.keysFolder, 'router-signing.seed'),
+    'node.bootstrapExpect': bootstrapExpect ?? undefined,
+  });
+}
+
+function routerConfig(enrolled: string, present: string | null): string {
+  if (present === null) return enrolled;
+  const { router, ...connection } = parseDocument(enrolled).toJS();
+  return withSettings(present, hostConfigPaths.router, { ...connection, 'router.id': router.id });
+}
+
+/** Keeps the other settings and the comments; returns the same text if nothing differs. */
+function withSettings(text: string, path: string, settings: Readonly<Record<string, unknown>>): string {
+  const document = parseDocument(text);
+  try {
+    const before = document.toString();
+    for (const [key, value] of Object.entries(settings)) {
+      const held = key.split('.').reduce((inside, name) => inside?.[name], document.toJS());
+      if (value !== undefined && JSON.stringify(held) !== JSON.stringify(value)) document.setIn(key.split('.'), value);
+    }
+    return document.toString() === before ? text : document.toString();
+  } catch (error) {
+    throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {
+      remedy: 'Correct it, or remove it to have it written anew.',
+      cause: error,
+    });
+  }
+}
+
+/** The shipped unit as it is, and a drop-in with the paths of this host's programs. `systemctl edit` overrides both. */
+function unitOf(name: string, command: readonly string[]): { readonly folder: Ownership; readonly files: HostFile[] } {
+  const path = join(at.unitFolder, name);
+  const shipped = readTextFile(join(packageRoot, 'deploy', 'systemd', name));
+  const dropIn = `# Written by \`quorate deploy\`.\n[Service]\nExecStart=\nExecStart=${command.map(unitWord).join(' ')}\n`;
+  return {
+    folder: { path: `${path}.d`, mode: 0o755 },
+    files: [
+      { path, mode: 0o644, content: () => shipped },
+      { path: `${path}.d/10-program.conf`, mode: 0o644, content: () => dropIn },
+    ],
+  };
+}
+
+/** A word of `ExecStart=`, in which `%` begins a specifier and `$` a variable. */
+export function unitWord(word: string): string {
+  return /^[\w@+=:,./-]+$/.test(word) ? word : JSON.stringify(word).replaceAll(/[%$]/g, '$&$&');
+}

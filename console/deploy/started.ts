@@ -1,0 +1,124 @@
+/** Waits for evidence that the services of a host work. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createApiClient } from '../../messaging/api-client.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { ok, warn } from '../../messaging/finding.js';
+import { openConnection } from '../../messaging/nats/connection.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { subjectsOf } from '../../messaging/subjects.js';
+import type { Bundle } from './bundle.js';
+import * as at from './layout.js';
+import { logOf, stopped, unitState, withLog } from './system.js';
+
+const lookEveryMs = 300;
+/** Controllers publish their status once a second. */
+const othersHeardMs = 2_000;
+
+export interface Patience {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Polls until `look` finds something; undefined if the time is up.
+ * @throws QuorateError `process-ended`, with its log, if one of the units stops meanwhile.
+ */
+async function whileRunning<T>(
+  units: readonly string[],
+  { timeoutMs, signal }: Patience,
+  look: () => Promise<T | undefined> | T | undefined,
+): Promise<T | undefined> {
+  const started = units.map((unit) => ({ unit, first: unitState(unit) }));
+  for (const deadline = performance.now() + timeoutMs; ; await sleep(lookEveryMs, undefined, { signal })) {
+    const found = await look();
+    for (const { unit, first } of started) {
+      const { isActive, invocation } = unitState(unit);
+      if (!isActive || invocation !== first.invocation) throw stopped(unit, first);
+    }
+    if (found !== undefined || performance.now() > deadline) return found;
+  }
+}
+
+function silence(what: string, unit: string): QuorateError {
+  return new QuorateError('timeout', what, { remedy: withLog(unit, '`quorate check nats` tests the connection.') });
+}
+
+/** Logs in to the host's own NATS server with the controller's key. */
+async function connectAsController({ cluster, id, servers }: Bundle, patience: Patience) {
+  let failure: QuorateError | undefined;
+  const options = {
+    servers: servers.slice(0, 1),
+    name: `quorate deploy ${id}`,
+    credsFile: at.credsFile,
+    tls: { caFile: at.authorityFile },
+    inbox: subjectsOf(cluster).inbox('controller', id),
+  };
+  const connection = await whileRunning([at.units.nats], patience, () =>
+    openConnection(options).catch((error: unknown) => {
+      failure = toQuorateError(error);
+      if (failure.code !== 'nats-unreachable') throw failure;
+      return undefined;
+    }),
+  );
+  if (connection !== undefined) return connection;
+  throw silence(failure?.message ?? 'the NATS server does not answer', at.units.nats);
+}
+
+export async function awaitController(bundle: Bundle, patience: Patience): Promise<Finding> {
+  const { cluster, id, bootstrapExpect } = bundle;
+  const units = [at.units.nats, at.units.controller];
+  const connection = await connectAsController(bundle, patience);
+  try {
+    const heard = new Map<string, NodeStatus>();
+    createApiClient({ connection, cluster, from: id }).watchStatus((status) => heard.set(status.node, status));
+    const isStarted = (): true | undefined => (heard.get(id)?.state ?? 'starting') !== 'starting' || undefined;
+    if ((await whileRunning(units, patience, isStarted)) === undefined)
+      throw silence(`${id} runs, but publishes no status`, at.units.controller);
+    const hasLeft = (): true | undefined => heard.get(id)?.state !== 'blank' || undefined;
+    await whileRunning(units, { ...patience, timeoutMs: othersHeardMs }, hasLeft);
+    // The last founder sees the cluster begin.
+    if (heard.size >= (bootstrapExpect ?? Number.POSITIVE_INFINITY)) await whileRunning(units, patience, hasLeft);
+    return controllerFinding(bundle, [...heard.values()]);
+  } finally {
+    await connection.close();
+  }
+}
+
+/** Pure. `heard`: the last status of each controller. */
+export function controllerFinding(
+  { cluster, id, bootstrapExpect }: Pick<Bundle, 'cluster' | 'id' | 'bootstrapExpect'>,
+  heard: readonly Pick<NodeStatus, 'node' | 'state'>[],
+): Finding {
+  const check = 'controller';
+  const state = heard.find(({ node }) => node === id)?.state;
+  if (state === 'member') return ok(check, `${id} runs, and is a member of the cluster ${cluster}`);
+  if (state !== 'blank') return warn(check, `${id} runs, and is ${state}`, '`quorate status` says what to do.');
+  if (bootstrapExpect === null)
+    return heard.length > 1
+      ? ok(check, `${id} runs, and is ready to be joined`)
+      : warn(
+          check,
+          `${id} runs, but hears no other controller`,
+          '`quorate check nats` tests the routes between the hosts.',
+        );
+  if (heard.length < bootstrapExpect)
+    return ok(
+      check,
+      `${id} runs, and waits for the other hosts: it hears ${heard.length} of ${bootstrapExpect} controllers`,
+    );
+  return warn(check, `${id} runs and hears the others, but is still blank`, '`quorate status` says why.');
+}
+
+/** A router can be asked nothing, so its log is the evidence. */
+export async function awaitRouter(id: string, patience: Patience): Promise<Finding> {
+  const unit = at.units.router;
+  const state = unitState(unit);
+  const isLive = (): true | undefined => /the model has \d+ entities/.test(logOf(state, 1_000)) || undefined;
+  const isOld = Date.now() - state.startedAt > patience.timeoutMs;
+  if (isOld && state.isActive)
+    return ok('router', `router ${id} runs; \`quorate routers\` shows whether it is in sync`);
+  if ((await whileRunning([unit], patience, isLive)) === undefined)
+    throw silence(`router ${id} runs, but has not received the model`, unit);
+  return ok('router', `router ${id} runs, and has received the model`);
+}

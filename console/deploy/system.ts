@@ -1,0 +1,80 @@
+/** The programs of the host that an installation runs: systemd's, and those for users. */
+import { spawnSync } from 'node:child_process';
+import { QuorateError } from '../../messaging/errors.js';
+import { shellWord } from '../../messaging/text/shell-word.js';
+
+/** Longer than the stop of a unit may take. */
+const runMaxMs = 120_000;
+/** `su` and some remote shells leave these folders out of PATH. */
+export const systemFolders = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+
+function spawn(program: string, args: readonly string[]) {
+  const env = { ...process.env, PATH: [process.env['PATH'] ?? [], systemFolders].flat().join(':'), LC_ALL: 'C' };
+  return spawnSync(program, args, { env, encoding: 'utf8', timeout: runMaxMs, stdio: ['ignore', 'pipe', 'pipe'] });
+}
+
+/** The output of a program; null if it fails. */
+export function outputOf(program: string, ...args: readonly string[]): string | null {
+  const { status, stdout } = spawn(program, args);
+  return status === 0 ? stdout.trim() : null;
+}
+
+/** @throws QuorateError `operation-failed` with the program's own words. */
+export function run(program: string, ...args: readonly string[]): void {
+  const { status, stderr, error } = spawn(program, args);
+  if (status === 0) return;
+  const line = [program, ...args].map(shellWord).join(' ');
+  throw new QuorateError('operation-failed', `\`${line}\` failed: ${error?.message ?? stderr.trim()}`, {
+    remedy: 'Correct that, and run the same command again: it continues where it stopped.',
+  });
+}
+
+/** Null if there is no such user or group. */
+export function idOf(kind: 'passwd' | 'group', name: string): number | null {
+  const entry = name === 'root' ? 'root:x:0' : outputOf('getent', kind, name);
+  return entry === null ? null : Number(entry.split(':')[2]);
+}
+
+export interface UnitState {
+  readonly isActive: boolean;
+  readonly isEnabled: boolean;
+  /** Changes with each start of the unit's process. */
+  readonly invocation: string;
+  /** Start of that process, in milliseconds since 1970. */
+  readonly startedAt: number;
+}
+
+export function unitState(unit: string): UnitState {
+  const properties = '--property=ActiveState,UnitFileState,InvocationID,ExecMainStartTimestampMonotonic';
+  const lines = (outputOf('systemctl', 'show', properties, unit) ?? '').split('\n');
+  const value = (name: string): string => lines.find((line) => line.startsWith(`${name}=`))?.split('=')[1] ?? '';
+  // Both are readings of CLOCK_MONOTONIC.
+  const runningMs =
+    (Number(process.hrtime.bigint() / 1_000n) - Number(value('ExecMainStartTimestampMonotonic'))) / 1_000;
+  return {
+    isActive: value('ActiveState') === 'active',
+    isEnabled: value('UnitFileState') === 'enabled',
+    invocation: value('InvocationID'),
+    startedAt: Date.now() - runningMs,
+  };
+}
+
+/** The last lines about one start of a unit: its own, and those of systemd. */
+export function logOf({ invocation }: UnitState, lines: number): string {
+  const only = [`_SYSTEMD_INVOCATION_ID=${invocation}`, '+', `INVOCATION_ID=${invocation}`];
+  return outputOf('journalctl', '--quiet', '--no-pager', '--output=cat', `--lines=${lines}`, ...only) ?? '';
+}
+
+const logLinesShown = 8;
+
+/** A remedy that begins with the end of the unit's log. */
+export function withLog(unit: string, advice: string, state = unitState(unit)): string {
+  outputOf('journalctl', '--sync');
+  return `${logOf(state, logLinesShown)}\n${advice} The whole log: \`journalctl --unit ${unit}\`.`.trimStart();
+}
+
+export function stopped(unit: string, state?: UnitState): QuorateError {
+  return new QuorateError('process-ended', `${unit} has stopped`, {
+    remedy: withLog(unit, 'Correct that, and run the same command again.', state),
+  });
+}

@@ -1,0 +1,61 @@
+/** Makes the keys and the bundles that a plan for hosts needs. */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTextFile } from '../../messaging/text/text-file.js';
+import { identityOf, inOperatorMode, serversOf } from '../auth/deployment.js';
+import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
+import type { AuthStore } from '../auth/store.js';
+import { encodeBundle } from './bundle.js';
+import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
+import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';
+
+export const bundleFileOf = (store: AuthStore, id: string): string => join(store.directory, 'bundles', `${id}.bundle`);
+
+/** Stores the plan, and makes its hosts the NATS servers of the deployment. */
+export async function adoptPlan(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
+  writePlan(store, plan);
+  const addresses = stayingHosts(plan).map(({ address }) => address);
+  await setHosts(store, addresses, now);
+  for (const id of plan.retired) rmSync(bundleFileOf(store, id), { force: true });
+}
+
+/** Creates the key of a controller, unless it has one. Returns false if its key was revoked, which a plan never undoes. */
+export async function ensureKey(store: AuthStore, id: string, now: number): Promise<boolean> {
+  const deployment = store.read();
+  if (identityOf(deployment, 'controller', id) !== undefined) return true;
+  if (deployment.revoked.some(({ role, name }) => role === 'controller' && name === id)) return false;
+  await addIdentity(store, { role: 'controller', name: id }, now);
+  return true;
+}
+
+/** Each bundle gets a new certificate. Returns the path of the file; null if the controller's key was revoked. */
+export async function writeBundle(
+  store: AuthStore,
+  plan: HostsPlan,
+  { id, address, founder }: PlannedHost,
+  now: number,
+): Promise<string | null> {
+  if (!(await ensureKey(store, id, now))) return null;
+  const { cluster, hosts, port, trust } = inOperatorMode(store.read(), 'a bundle');
+  const extra = ['', `include ./${natsLocalFile}`];
+  const server = { host: address, folder: natsFolder, stateFolder: natsStateFolder, pidFile: null, extra };
+  const { files, state } = natsHostFiles(store, server, now);
+  const hasSeed = existsSync(store.credsFile({ role: 'controller', name: id }));
+  const file = bundleFileOf(store, id);
+  const bundle = encodeBundle({
+    cluster,
+    account: trust.account,
+    id,
+    address,
+    madeAt: now,
+    servers: [...serversOf({ hosts: [address, ...hosts.filter((each) => each !== address)], port })],
+    ports: [port, trust.clusterPort, trust.leafPort],
+    bootstrapExpect: founder ? plan.founders : null,
+    authority: readTextFile(store.authorityFile),
+    natsFiles: [...files],
+    natsState: [...state],
+    keyFiles: hasSeed ? controllerFiles(store, id).filter(({ secret }) => secret) : [],
+  });
+  store.write(file, bundle);
+  return file;
+}
