@@ -27,12 +27,15 @@ for (const [name, command] of [
     t.deepEqual(unknown, []);
     t.is(settingOf('MemoryDenyWriteExecute'), undefined, 'V8 would not start');
   });
+}
 
+for (const name of ['controller', 'router', 'nats']) {
+  const text = readFileSync(path.join(checkoutRoot, 'deploy', 'systemd', `quorate-${name}.service`), 'utf8');
   const verify = analyze === undefined ? test.skip : test;
   verify(`${name}: systemd finds nothing wrong, and little that it exposes`, async (t) => {
     const unit = path.join(temporaryDirectory('unit'), `quorate-${name}.service`);
     // systemd checks that the program exists.
-    writeFileSync(unit, text.replace('/usr/bin/quorate', process.execPath));
+    writeFileSync(unit, text.replace(/(?<=^ExecStart=)\S+/m, process.execPath));
     const verified = await runProcess(analyze ?? '', ['verify', '--man=no', unit], { timeoutMs: 60_000 });
     t.is(verified.code, 0, verified.stderr);
     t.is(

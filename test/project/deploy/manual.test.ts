@@ -1,0 +1,211 @@
+/**
+ * The commands of docs/deployment.md and docs/security.md as they are written there, from the packed package, on machines with a
+ * real systemd that runs the shipped units. The tests are the chapters of one story.
+ */
+import path from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { checkoutRoot } from '../../support/checkout.js';
+import { type RunningProcess, startProcess } from '../../support/process.js';
+import { eventually } from '../../support/wait.js';
+import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
+import { type Block, blocksOf, Reader } from '../hosts/manual.js';
+
+const refused = machinesRefused('systemd');
+const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
+let machines: Machines;
+let operator: Machine;
+let reader: Reader;
+let writer: RunningProcess;
+let hasFailed = false;
+
+function chapter(title: string, run: (t: ExecutionContext) => Promise<void>): void {
+  if (refused !== null) test.serial.skip(`${title} (${refused})`, run);
+  else
+    test.serial(title, async (t) => {
+      t.timeout(600_000);
+      t.false(hasFailed, 'an earlier chapter has failed');
+      hasFailed = true;
+      await run(t);
+      hasFailed = false;
+    });
+}
+
+async function follow(t: ExecutionContext, blocks: readonly Block[]): Promise<string> {
+  t.not(blocks.length, 0);
+  let transcript = '';
+  for (const block of blocks) {
+    unread.delete(block);
+    transcript += await reader.follow(block);
+  }
+  if (process.env['QUORATE_TEST_TRANSCRIPT'] !== undefined) console.log(transcript);
+  return transcript;
+}
+
+const section = (heading: string): readonly Block[] => [...unread].filter((block) => block.heading === heading);
+const host = (number: number): Promise<Machine> => machines.at(`10.0.0.${number}`);
+const shown = (machine: Machine, unit: string, property: string): Promise<string> =>
+  machine.succeed(`systemctl show ${unit} --property ${property} --value`);
+const starts = (machine: Machine): Promise<string> => shown(machine, 'quorate-nats quorate-controller', 'InvocationID');
+
+async function sees(line: string, expected: RegExp): Promise<void> {
+  let last = '';
+  await eventually(
+    async () => {
+      const { stdout, stderr } = await operator.run(line);
+      last = stdout + stderr;
+      return expected.test(last);
+    },
+    { what: `${expected} from ${line}`, timeoutMs: 90_000, intervalMs: 1_000, show: () => last },
+  );
+}
+
+async function refuses(t: ExecutionContext, machine: Machine, line: string, expected: RegExp): Promise<void> {
+  const { code, stderr } = await machine.run(line);
+  t.regex(stderr, expected);
+  t.not(code, 0);
+}
+
+test.after.always(() => machines?.end());
+
+chapter('three hosts become a healthy cluster with five commands and three copies', async (t) => {
+  machines = await Machines.create();
+  operator = await machines.at('10.0.0.100', 'none');
+  reader = new Reader(machines, operator);
+  const blocks = section('Three hosts');
+  const commands = blocks.flatMap(({ lines }) => lines.map(({ command }) => command.split(' ')[0]));
+  t.deepEqual(commands.toSorted(), [...Array(5).fill('quorate'), ...Array(3).fill('scp')]);
+  const transcript = await follow(t, blocks);
+  t.regex(transcript, /ctrl1 runs, and waits for the other hosts: it hears 1 of 3/);
+  t.regex(transcript, /ctrl3 runs, and is a member of the cluster production/);
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('each service has its own user, and can read only its own keys', async (t) => {
+  const first = await host(1);
+  const userOf = async (unit: string) => first.succeed(`stat -c %U /proc/${await shown(first, unit, 'MainPID')}`);
+  t.deepEqual([await userOf('quorate-nats'), await userOf('quorate-controller')], ['quorate-nats', 'quorate']);
+  const readableBy = (user: string) =>
+    first.succeed(`for file in $(grep -rlE 'PRIVATE KEY|^S[UA][A-Z2-7]{56}$' /etc/quorate | sort); do
+      setpriv --reuid ${user} --regid $(id -g ${user}) --clear-groups test -r $file && basename $file; done; true`);
+  t.is(await readableBy('quorate'), 'controller.creds\nrouter-signing.seed');
+  t.is(await readableBy('quorate-nats'), 'server.key');
+  t.is(await readableBy('nobody'), '');
+  t.is(await first.succeed('systemctl is-enabled quorate-nats quorate-controller'), 'enabled\nenabled');
+  t.regex(await first.succeed('quorate check nats --timeout 30s'), /allows what controller ctrl1 needs/);
+});
+
+chapter('a second installation changes nothing, and a wrong one is refused before it changes anything', async (t) => {
+  const [first, spare] = [await host(1), await host(5)];
+  const before = await starts(first);
+  const again = JSON.parse(await first.succeed('quorate deploy install - --json <ctrl1.bundle'));
+  t.deepEqual(again.changes, []);
+  const copies = ['10.0.0.1', '10.0.0.5'].map((to) => `scp quorate-auth/bundles/ctrl2.bundle ${to}:`);
+  await reader.follow({ heading: '', lines: copies.map((command) => ({ command, host: null, kind: 'ends' })) });
+  await refuses(t, first, 'quorate deploy install ctrl2.bundle', /for 10\.0\.0\.2, and this host has 10\.0\.0\.1/);
+  await refuses(t, first, 'quorate deploy install ctrl2.bundle --behind-nat', /this host has ctrl1 of the cluster/);
+  t.is(await starts(first), before);
+
+  const install = 'quorate deploy install ctrl2.bundle --behind-nat';
+  await refuses(t, operator, 'quorate deploy install quorate-auth/bundles/ctrl1.bundle', /not run by systemd/);
+  await refuses(t, spare, `chmod a+r ctrl2.bundle; setpriv --reuid nobody ${install}`, /only root can/);
+  await refuses(t, spare, `NATS_SERVER=/missing ${install}`, /nats-server is not installed.*\n.*apt-get install/);
+  t.regex(
+    await spare.succeed(`${install} --dry-run`),
+    /would create the user quorate\n[\s\S]*would start quorate-nats/,
+  );
+  await spare.succeed('systemd-run --unit nats-server --service-type exec nats-server --addr 127.0.0.1');
+  await eventually(() => spare.succeed('journalctl --unit nats-server | grep "Server is ready"'), { what: 'a rival' });
+  await refuses(t, spare, install, /listens on port 4222.*\n.*systemctl disable --now nats-server/);
+  await spare.succeed(
+    'systemctl stop nats-server; ! test -e /etc/quorate && ! test -e /etc/systemd/system/quorate-nats.service',
+  );
+});
+
+chapter('a router is enrolled and running after two commands', async (t) => {
+  t.regex(await follow(t, section('Routers')), /router edge-1 runs, and has received the model/);
+  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  await operator.succeed('quorate auth add operator writer --access admin');
+  const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
+  const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth')];
+  writer = await startProcess('nsenter', words, { name: 'writer' });
+  await writer.waitForLog('written-1\n', 60_000);
+});
+
+chapter('a lost host is replaced, and its key is revoked', async (t) => {
+  await machines.lose('10.0.0.3');
+  const before = await starts(await host(1));
+  t.regex(await follow(t, section('Replace a host')), /The key of ctrl3 is revoked \(tested on 3 servers\)/);
+  await sees('quorate status', /Healthy: 3 of 3/);
+  t.regex(await operator.succeed('quorate context list'), /10\.0\.0\.2:4222,tls:\/\/10\.0\.0\.4:4222/);
+  t.is(await starts(await host(1)), before);
+});
+
+chapter('a fourth host is added and removed', async (t) => {
+  await follow(t, section('Add a host'));
+  await sees('quorate status', /4 of 4 voters/);
+  t.regex(await follow(t, section('Remove a host')), /The key of ctrl5 is revoked/);
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('the commands of docs/security.md work', async (t) => {
+  await follow(t, blocksOf('security.md'));
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('an installation keeps a key that the controller has rotated, and the settings of the operator', async (t) => {
+  const second = await host(2);
+  const keys = 'sha256sum /etc/quorate/keys/controller.creds';
+  const before = await second.succeed(keys);
+  await second.succeed('quorate deploy install ctrl2.bundle');
+  t.is(await second.succeed(keys), before);
+
+  const first = await host(1);
+  await first.succeed("sed -i 's/keep: 28/keep: 7 # ours/' /etc/quorate/quorate.yaml");
+  await first.succeed('echo \'http: "127.0.0.1:8222"\' >>/etc/quorate/nats/local.conf; cp ctrl1.bundle old.bundle');
+  t.regex(await follow(t, section('Renew the certificates')), /write \/etc\/quorate\/nats\/server\.pem/);
+  t.regex(await first.succeed('cat /etc/quorate/quorate.yaml'), /10\.0\.0\.4[\s\S]*keep: 7 # ours/);
+  await first.succeed('journalctl --unit quorate-nats | grep "http monitor on 127.0.0.1:8222"');
+  await refuses(t, first, 'quorate deploy install old.bundle', /a later bundle of ctrl1 is installed/);
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry invalid settings', async (t) => {
+  const [first, unit] = [await host(1), 'quorate-controller'];
+  await first.succeed(`systemctl reload quorate-nats && systemctl stop ${unit} quorate-nats`);
+  t.deepEqual((await shown(first, `${unit} quorate-nats`, 'Result')).split(/\s+/), ['success', 'success']);
+  await first.succeed("echo 'logLevel: loud' >>/etc/quorate/quorate.yaml");
+  await refuses(
+    t,
+    first,
+    'quorate deploy install ctrl1.bundle',
+    /quorate-controller.service has stopped[\s\S]*logLevel/,
+  );
+  t.deepEqual([await shown(first, unit, 'ExecMainStatus'), await shown(first, unit, 'ActiveState')], ['2', 'failed']);
+  await first.succeed("sed -i '/logLevel/d' /etc/quorate/quorate.yaml && quorate deploy install ctrl1.bundle");
+  await first.succeed(`kill -9 ${await shown(first, unit, 'MainPID')}`);
+  await eventually(async () => (await shown(first, unit, 'NRestarts')) === '1', { what: 'the restart' });
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('no write failed or was lost meanwhile', async (t) => {
+  t.true(writer.isRunning(), writer.stderr());
+  await writer.kill();
+  const held = new Set((await operator.succeed('quorate model list service -o name')).split('\n'));
+  const written = writer.stdout().trim().split('\n');
+  t.true(written.length > 10);
+  t.deepEqual(
+    written.filter((name) => !held.has(name)),
+    [],
+  );
+});
+
+chapter('a snapshot is saved to the operator, and restored', async (t) => {
+  const [save, restore] = section('Save and restore a snapshot').map((block) => [block]);
+  await follow(t, save ?? []);
+  await operator.succeed('quorate model create service --name after-the-snapshot');
+  await follow(t, restore ?? []);
+  const names = await operator.succeed('quorate model list service -o name');
+  t.true(names.includes('written-1\n') && !names.includes('after-the-snapshot'));
+  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  t.deepEqual([...unread], [], 'every block of the page was run');
+});

@@ -1,0 +1,157 @@
+/** The parts of `quorate deploy` that need neither root nor a host. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { commands } from '../../../console/cli/commands/index.js';
+import { decodeBundle } from '../../../console/deploy/bundle.js';
+import { type Occupancy, occupancyFinding, reachFindings } from '../../../console/deploy/host-checks.js';
+import { controllerConfig, unitWord } from '../../../console/deploy/services.js';
+import { controllerFinding } from '../../../console/deploy/started.js';
+import { callQuorate } from '../../support/cli.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+/** An operator's machine. Its commands contact no host. */
+function operator() {
+  const home = temporaryDirectory('operator');
+  const folder = path.join(home, 'auth');
+  const env = { XDG_CONFIG_HOME: home, QUORATE_AUTH_DIR: folder };
+  const text = (id: string): string => readFileSync(path.join(folder, 'bundles', `${id}.bundle`), 'utf8');
+  return {
+    folder,
+    text,
+    bundle: (id: string) => decodeBundle(text(id), id),
+    run: (line: string) => callQuorate(line.split(' '), { env }),
+  };
+}
+
+const three = 'deploy plan --cluster production --hosts 10.0.0.1,b.example.com,::ffff:10.0.0.3';
+
+test('a plan has a private bundle for each host, with its own server first and nobody else’s key', async (t) => {
+  const { run, bundle, text, folder } = operator();
+  t.regex((await run(`${three} --dry-run`)).stdout, /Nothing was written/);
+  t.false(existsSync(folder));
+  t.regex((await run('context list')).stderr, /no context yet/);
+
+  const { hosts } = JSON.parse((await run(`${three} --json`)).stdout);
+  t.is(statSync(hosts[2].bundle).mode & 0o777, 0o600);
+  t.deepEqual(bundle('ctrl3').servers, ['tls://10.0.0.3:4222', 'tls://10.0.0.1:4222', 'tls://b.example.com:4222']);
+  t.is(text('ctrl3').match(/(\\n|")S[UAO][A-Z2-7]{56}/g)?.length, 2, 'its own key, and the one that signs routers');
+  t.regex((await run('context list')).stdout, /\*\tproduction\tproduction\t.*operator-admin\.creds/);
+
+  const before = bundle('ctrl1');
+  t.is((await run('deploy plan')).code, 0);
+  t.deepEqual(bundle('ctrl1').keyFiles, before.keyFiles);
+  t.notDeepEqual(bundle('ctrl1').natsFiles, before.natsFiles);
+  t.regex((await run('deploy plan --hosts 10.0.0.9')).stderr, /is planned for 10\.0\.0\.1, /);
+  t.regex((await run('deploy plan --cluster other')).stderr, /holds the cluster production/);
+  t.regex((await run(`${three} --dir ${folder}-2`)).stderr, /there is a context production already/);
+  const second = await run(`deploy plan --cluster staging --hosts fd00::1 --dir ${folder}-2`);
+  t.regex(second.stdout, /scp .* 'root@\[fd00::1\]:'\n[\s\S]*quorate status --context staging/);
+  t.regex(second.stderr, /1 controller survives no failure/);
+});
+
+test('a plan that cannot work is refused, and writes nothing', async (t) => {
+  const { run, folder } = operator();
+  for (const [flags, expected] of [
+    ['--hosts a', /--cluster is missing/],
+    ['--cluster c', /--hosts is missing/],
+    ['--cluster c --hosts a,b,A', /names A twice/],
+    ['--cluster c --hosts a,b,127.0.0.1', /cannot reach a host at 127/],
+    ['--cluster c --hosts a:4222', /is not a host name/],
+    ['--cluster c --hosts a,b,c,d,e,f,g,h,i,j', /at most 9/],
+    ['--cluster c --hosts a --replicas 3', /--replicas is for Kubernetes/],
+    ['--cluster c --hosts a --kubernetes', /either for hosts or/],
+    ['--cluster c --kubernetes', /--image is missing/],
+    ['--cluster c --kubernetes --image i --kube-namespace Big', /--kube-namespace: /],
+  ] as const) {
+    const { code, stderr } = await run(`deploy plan ${flags}`);
+    t.regex(stderr, expected);
+    t.is(code, 2);
+  }
+  t.false(existsSync(folder));
+});
+
+test('a further host gets an id that was never used, and the same one when asked again', async (t) => {
+  const { run, bundle } = operator();
+  t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /holds no plan/);
+  await run(three);
+  const add = (words: string) => run(`deploy add ${words} --no-wait --json`);
+  t.is(JSON.parse((await add('10.0.0.8 --dry-run')).stdout).id, 'ctrl4');
+  t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');
+  t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');
+  t.is(JSON.parse((await add('10.0.0.1 --replaces ctrl1')).stdout).id, 'ctrl5');
+  t.like(bundle('ctrl5'), { address: '10.0.0.1', bootstrapExpect: null });
+  t.is(bundle('ctrl5').servers.length, 4);
+  t.regex((await add('10.0.0.3')).stderr, /is the host of ctrl3 already/);
+  t.regex((await add('10.0.0.6 --replaces ctrl1')).stderr, /ctrl5 on 10\.0\.0\.1 replaces ctrl1 already/);
+  t.regex((await add('10.0.0.6 --replaces ctrl9')).stderr, /no host with the controller ctrl9/);
+  t.regex((await add('10.0.0.6 --id admin')).stderr, /admin is or was in use/);
+  t.regex((await run('deploy add 10.0.0.6')).stderr, /not a terminal/);
+  t.regex((await run('deploy add 10.0.0.6 --yes --cluster other')).stderr, /Give --context production/);
+});
+
+test('a damaged or foreign bundle is named, never quoted, and cannot name other paths', async (t) => {
+  const { run, text } = operator();
+  await run(three);
+  const whole = text('ctrl1');
+  for (const [given, message] of [
+    ['', 'it is not a bundle'],
+    ['cluster: production', 'it is not a bundle'],
+    [whole.slice(0, -200), 'it is damaged or cut off'],
+    [whole.replace('"server.key"', '"../../shadow"'), 'it is damaged or cut off'],
+    [whole.replace('"quorateBundle": 1', '"quorateBundle": 2'), 'it was made by a later version of Quorate'],
+  ] as const)
+    t.throws(() => decodeBundle(given, 'it'), { message });
+});
+
+test('an installation updates only its own controller, and only its own settings', async (t) => {
+  const machine = operator();
+  await machine.run(three);
+  const bundle = machine.bundle('ctrl1');
+  const judged = (held: Partial<Occupancy>, given = bundle): string =>
+    occupancyFinding(given, { installed: null, leftover: null, hasKey: false, ...held }).outcome;
+  t.is(judged({}), 'ok');
+  t.is(judged({ installed: bundle, leftover: '/var/lib/quorate' }), 'ok');
+  t.is(judged({ leftover: '/var/lib/quorate' }), 'fail');
+  t.is(judged({ installed: { ...bundle, account: 'another' } }), 'fail');
+  t.is(judged({}, { ...bundle, keyFiles: [] }), 'fail');
+  t.is(judged({ installed: bundle, hasKey: true }, { ...bundle, keyFiles: [] }), 'ok');
+
+  const edited = controllerConfig(bundle, null).replace('keep: 28', 'keep:   7 # ours');
+  t.is(controllerConfig(bundle, edited), edited);
+  t.regex(
+    controllerConfig({ ...bundle, servers: ['tls://new:4222'] }, edited),
+    /tls:\/\/new:4222[\s\S]*keep: 7 # ours/,
+  );
+  for (const broken of ['a: [', '- a list', 'node: 3'])
+    t.throws(() => controllerConfig(bundle, broken), { message: /YAML/ });
+});
+
+test('the flags of deploy are parsed like the flags of the same name, because one parser reads all', (t) => {
+  const kindsOf = (isOurs: boolean) =>
+    commands
+      .filter((command) => (command.path[0] === 'deploy') === isOurs)
+      .flatMap((command) => Object.values(command.settings))
+      .map(({ flag, alias, placeholder, repeatable }) => ({ flag, kind: [alias, !placeholder, !repeatable].join() }));
+  const others = kindsOf(false);
+  const clashes = kindsOf(true).filter(({ flag, kind }) =>
+    others.some((each) => each.flag === flag && each.kind !== kind),
+  );
+  t.deepEqual(clashes, []);
+});
+
+test('a program that a service could not run is refused, and an odd path is quoted', (t) => {
+  t.regex(reachFindings('/root/.nvm/versions/node/v24/bin/node')[0]?.sentence ?? '', /hidden from it/);
+  t.deepEqual(reachFindings('/usr/bin/env'), []);
+  t.is(unitWord('/opt/my tools/100%/$x'), '"/opt/my tools/100%%/$$x"');
+});
+
+test('a started controller gets a tick only if it is where it should be', (t) => {
+  const judged = (bootstrapExpect: number | null, ...states: readonly ('blank' | 'member' | 'removed')[]): string =>
+    controllerFinding(
+      { cluster: 'c', id: 'ctrl0', bootstrapExpect },
+      states.map((state, index) => ({ node: `ctrl${index}`, state })),
+    ).outcome;
+  t.deepEqual([judged(3, 'member'), judged(3, 'blank', 'blank'), judged(null, 'blank', 'member')], ['ok', 'ok', 'ok']);
+  t.deepEqual([judged(3, 'removed'), judged(2, 'blank', 'blank'), judged(null, 'blank')], ['warn', 'warn', 'warn']);
+});

@@ -1,0 +1,192 @@
+/**
+ * Machines with the packed package installed, on a network of their own. Each has its own namespaces and a throw-away copy of
+ * this machine's files, and a real systemd if it is asked for. So root may install services there, and nothing remains.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync } from 'node:fs';
+import path from 'node:path';
+import { checkoutRoot, toolPath } from '../../support/checkout.js';
+import { type FinishedProcess, type RunningProcess, runProcess, startProcess, tailOf } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { installPackage, succeed } from '../package/installed.js';
+
+export type Init = 'systemd' | 'none';
+
+/** Exists only once a machine has its own root. */
+const marker = '/run/quorate-test-machine';
+const namespaces = ['--mount', '--pid', '--fork', '--kill-child', '--uts', '--ipc', '--net', '--cgroup'];
+const commandMaxMs = 180_000;
+
+function cgroupsRoot(): string | undefined {
+  const mount = /^\S+ (\S+) cgroup2 rw/m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
+  const own = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
+  return mount === undefined || own === undefined ? undefined : path.join(mount, own);
+}
+
+/** Why such machines cannot be made here; null if they can. */
+export function machinesRefused(init: Init): string | null {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs Linux and root';
+  if (init === 'systemd' && !existsSync('/lib/systemd/systemd')) return 'needs systemd';
+  if (init === 'systemd' && cgroupsRoot() === undefined) return 'needs control groups of version 2';
+  const trial =
+    'command -v ip nsenter setpriv && mount -t tmpfs tmpfs "$0" && cd "$0" && mkdir upper work root && ' +
+    'mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root && ip link add trial type veth';
+  const { status } = spawnSync('unshare', [...namespaces, 'sh', '-c', trial, temporaryDirectory('trial')]);
+  return status === 0 ? null : 'needs namespaces, overlayfs, iproute2 and util-linux';
+}
+
+export class Machine {
+  readonly address: string;
+  /** Process id of its first process, as seen from outside. */
+  readonly pid: number;
+  readonly #holder: RunningProcess;
+
+  constructor(address: string, pid: number, holder: RunningProcess) {
+    this.address = address;
+    this.pid = pid;
+    this.#holder = holder;
+  }
+
+  /** The path from outside to a file of the machine; relative to root's home. */
+  pathOf(file: string): string {
+    return path.join(`/proc/${this.pid}/root`, path.resolve('/root', file));
+  }
+
+  #words(line: string): readonly string[] {
+    const environment = ['env', '-i', 'HOME=/root', 'USER=root', 'PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
+    const script = `test -e ${marker} && cd || exit 125\n${line}`;
+    return [
+      '--target',
+      String(this.pid),
+      '--mount',
+      '--pid',
+      '--uts',
+      '--ipc',
+      '--net',
+      ...environment,
+      'sh',
+      '-c',
+      script,
+    ];
+  }
+
+  /** Runs a line in root's shell. */
+  run(line: string): Promise<FinishedProcess> {
+    return runProcess('nsenter', this.#words(line), { name: this.address, timeoutMs: commandMaxMs });
+  }
+
+  start(line: string): Promise<RunningProcess> {
+    return startProcess('nsenter', this.#words(line), { name: this.address });
+  }
+
+  /** Returns the standard output. @throws Error unless the exit code is 0. */
+  async succeed(line: string): Promise<string> {
+    const { code, stdout, stderr } = await this.run(line);
+    if (code !== 0) throw new Error(`on ${this.address}, \`${line}\` ended with ${code}:\n${stdout}${stderr}`);
+    return stdout.trim();
+  }
+
+  /** The words before a program of the checkout that is to use the machine's network. */
+  get network(): readonly string[] {
+    return ['--target', String(this.pid), '--net'];
+  }
+
+  /** Like a loss of power: nobody is told. */
+  async powerOff(): Promise<void> {
+    if (!this.#holder.isRunning()) return;
+    execFileSync('nsenter', [...this.network, 'ip', 'link', 'set', 'eth0', 'down']);
+    await this.#holder.kill();
+  }
+}
+
+export class Machines {
+  readonly #software: string;
+  readonly #all = new Map<string, Machine>();
+  readonly #cgroups: string[] = [];
+  readonly #switch: RunningProcess;
+  #cables = 0;
+
+  private constructor(software: string, holder: RunningProcess) {
+    this.#software = software;
+    this.#switch = holder;
+  }
+
+  static async create(): Promise<Machines> {
+    const bridge = 'ip link add switch type bridge && ip link set switch up && echo ready && exec sleep infinity';
+    const holder = await startProcess('unshare', ['--net', 'sh', '-c', bridge], { name: 'switch' });
+    await holder.waitForLog('ready');
+    return new Machines(await installSoftware(), holder);
+  }
+
+  /** The machine with this address in 10.0.0.0/24, which is started if there is none. */
+  async at(address: string, init: Init = 'systemd'): Promise<Machine> {
+    const machine = this.#all.get(address) ?? (await this.#boot(address, init));
+    this.#all.set(address, machine);
+    return machine;
+  }
+
+  /** The next machine at this address is a new one. */
+  async lose(address: string): Promise<void> {
+    await this.#all.get(address)?.powerOff();
+    this.#all.delete(address);
+  }
+
+  async end(): Promise<void> {
+    for (const address of [...this.#all.keys()]) await this.lose(address);
+    await this.#switch.kill();
+    for (const cgroup of this.#cgroups) await eventually(() => removeCgroup(cgroup), { what: `the end of ${cgroup}` });
+  }
+
+  async #boot(address: string, init: Init): Promise<Machine> {
+    const script = path.join(checkoutRoot, 'test', 'project', 'hosts', 'machine.sh');
+    const words = ['unshare', ...namespaces, 'sh', script, temporaryDirectory('machine'), this.#software, init];
+    const join = init === 'systemd' ? `echo $$ >'${this.#newCgroup()}/cgroup.procs' && ` : '';
+    const holder = await startProcess('sh', ['-c', `${join}exec "$@"`, 'sh', ...words], { name: address });
+    const pid = await eventually(
+      () => {
+        const first = Number.parseInt(readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, 'utf8'), 10);
+        return existsSync(`/proc/${first}/root${marker}`) && first;
+      },
+      { what: `${address} to boot`, show: () => tailOf(holder.logs()) },
+    );
+    const machine = new Machine(address, pid, holder);
+    this.#cables += 1;
+    const port = `port${this.#cables}`;
+    const plug = `ip link add ${port} type veth peer name eth0 netns ${pid} && ip link set ${port} master switch up`;
+    await succeed('nsenter', ['--target', String(this.#switch.pid), '--net', 'sh', '-c', plug]);
+    await machine.succeed(`ip address add ${address}/24 dev eth0 && ip link set eth0 up`);
+    if (init === 'systemd')
+      await eventually(() => machine.succeed('systemctl is-active machine.target'), {
+        what: `systemd on ${address}`,
+        timeoutMs: 60_000,
+      });
+    return machine;
+  }
+
+  #newCgroup(): string {
+    const cgroup = path.join(cgroupsRoot() ?? '', `quorate-test-${process.pid}-${this.#cgroups.length}`);
+    mkdirSync(cgroup);
+    this.#cgroups.push(cgroup);
+    return cgroup;
+  }
+}
+
+/** A folder for /usr/local, with Node, nats-server and the package, and without links into the checkout. */
+async function installSoftware(): Promise<string> {
+  const { prefix } = await installPackage('checkout');
+  const script = `set -e; mkdir bin; cp -rL "$1/lib" lib; cp "$2" bin/node; cp "$3" bin/nats-server
+    ln -s ../lib/node_modules/quorate/dist/packed/quorate.js bin/quorate; chmod -R a+rX .`;
+  const folder = temporaryDirectory('software');
+  const programs = [process.execPath, realpathSync(toolPath('nats-server'))];
+  await succeed('sh', ['-c', script, 'sh', prefix, ...programs], commandMaxMs, folder);
+  return folder;
+}
+
+/** Control groups are directories that only `rmdir` removes, the innermost first. */
+function removeCgroup(directory: string): true {
+  for (const entry of readdirSync(directory, { withFileTypes: true }))
+    if (entry.isDirectory()) removeCgroup(path.join(directory, entry.name));
+  rmdirSync(directory);
+  return true;
+}

@@ -1,0 +1,97 @@
+/**
+ * Runs the commands of the manual as they are written. Every line of a block that is marked `sh` is run, on the operator's machine
+ * unless its comment says otherwise:
+ *
+ * - `# on 10.0.0.1` names another machine;
+ * - `keeps running` marks a service, and `waits` a command that ends by the end of its block;
+ * - `TOKEN` stands for the output of the last `quorate auth enrol`;
+ * - `scp` copies between the machines, which have no sshd.
+ */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { checkoutRoot } from '../../support/checkout.js';
+import type { RunningProcess } from '../../support/process.js';
+import { succeed } from '../package/installed.js';
+import type { Machine, Machines } from './machines.js';
+
+export interface Line {
+  readonly command: string;
+  /** Null: the operator's machine. */
+  readonly host: string | null;
+  readonly kind: 'ends' | 'keeps running' | 'waits';
+}
+
+export interface Block {
+  /** The nearest heading above it. */
+  readonly heading: string;
+  readonly lines: readonly Line[];
+}
+
+export function blocksOf(page: string): readonly Block[] {
+  const text = readFileSync(path.join(checkoutRoot, 'docs', page), 'utf8');
+  let heading = '';
+  return [...text.matchAll(/^#+ (.*)$|^```(\w*)\n([\s\S]*?)^```/gm)].flatMap(([, title, language, body = '']) => {
+    heading = title ?? heading;
+    const lines = body.replaceAll('\\\n', ' ').split('\n');
+    return language === 'sh' ? [{ heading, lines: lines.filter((line) => /^[^#\s]/.test(line)).map(lineOf) }] : [];
+  });
+}
+
+function lineOf(text: string): Line {
+  const [command = '', comment = ''] = text.split(/\s+# /);
+  const kind = (['keeps running', 'waits'] as const).find((each) => comment.includes(each)) ?? 'ends';
+  return { command: command.trim(), host: /\bon (\d+(?:\.\d+){3})/.exec(comment)?.[1] ?? null, kind };
+}
+
+export class Reader {
+  readonly #machines: Machines;
+  readonly #operator: Machine;
+  readonly #services: RunningProcess[] = [];
+  #token = '';
+
+  constructor(machines: Machines, operator: Machine) {
+    this.#machines = machines;
+    this.#operator = operator;
+  }
+
+  /** Returns all commands with their output. @throws Error if one fails. */
+  async follow({ lines }: Block): Promise<string> {
+    const transcript: string[] = [];
+    const waiting: RunningProcess[] = [];
+    for (const { command, host, kind } of lines) {
+      const machine = host === null ? this.#operator : await this.#machines.at(host);
+      const typed = command.replaceAll(/\bTOKEN\b/g, this.#token);
+      transcript.push(`$ ${command}`);
+      if (command.startsWith('scp ')) await this.#copy(machine, command);
+      else if (kind === 'ends') transcript.push(await this.#run(machine, typed));
+      else {
+        const running = await machine.start(typed);
+        (kind === 'waits' ? waiting : this.#services).push(running);
+        // As a person would, go on when the command says that it is ready.
+        await running.waitForLog(/Waiting for \S+ to start|Leafnode connection created|the model has/, 120_000);
+      }
+    }
+    for (const running of waiting) {
+      const { code } = await running.waitForExit(180_000);
+      if (code !== 0) throw new Error(`a command that waited has ended with ${code}:\n${running.logs()}`);
+      transcript.push(running.logs());
+    }
+    const ended = this.#services.find((service) => !service.isRunning());
+    if (ended !== undefined) throw new Error(`a service on ${ended.name} has ended:\n${ended.logs()}`);
+    return transcript.join('\n');
+  }
+
+  async #run(machine: Machine, line: string): Promise<string> {
+    const { code, stdout, stderr } = await machine.run(line);
+    if (code !== 0) throw new Error(`on ${machine.address}, \`${line}\` ended with ${code}:\n${stdout}${stderr}`);
+    if (line.startsWith('quorate auth enrol')) this.#token = stdout.trim();
+    return `${stderr}${stdout}`;
+  }
+
+  async #copy(from: Machine, line: string): Promise<void> {
+    const [, recursive, source = '', host, target = ''] = /^scp (-r )?(\S+) (?:root@)?([\d.]+):(\S*)$/.exec(line) ?? [];
+    if (host === undefined) throw new Error(`not understood: ${line}`);
+    const to = await this.#machines.at(host);
+    await succeed('cp', [...(recursive === undefined ? [] : ['-r']), from.pathOf(source), to.pathOf(target)]);
+  }
+}
