@@ -37,6 +37,9 @@ import { nodeCommand } from './controller/node.js';
 import { recoverCommand } from './controller/recover.js';
 import { resetCommand } from './controller/reset.js';
 import { demoCommand } from './demo/index.js';
+import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
+import { deployInstallCommand, deployRouterCommand } from './deploy/install.js';
+import { deployGroup, deployPlanCommand } from './deploy/plan.js';
 import { completionCommand } from './help/completion.js';
 import { manCommand } from './help/man.js';
 import { versionCommand } from './help/version.js';
@@ -138,6 +141,12 @@ export const commands: readonly Command[] = [
   restoreCommand,
   verifyCommand,
   upgradeCommand,
+  deployGroup,
+  deployPlanCommand,
+  deployInstallCommand,
+  deployAddCommand,
+  deployRemoveCommand,
+  deployRouterCommand,
   contextGroup,
   contextAddCommand,
   contextUseCommand,

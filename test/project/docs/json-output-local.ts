@@ -136,6 +136,34 @@ export const logLevelSchema = z.object({
   until: z.number().nullable(),
 });
 
+export const deployPlanSchema = z.object({
+  directory: z.string(),
+  cluster: z.string(),
+  /** Empty for Kubernetes. `bundle` is null if the key of the controller is revoked. */
+  hosts: z.array(z.object({ id: z.string(), address: z.string(), bundle: z.string().nullable() })),
+  /** The file for `kubectl apply`; null for hosts. */
+  manifests: z.string().nullable(),
+  dryRun: z.boolean(),
+});
+
+export const deployInstallSchema = z.object({
+  id: z.string(),
+  dryRun: z.boolean(),
+  /** The checks of the host, and last the state of the started service. */
+  findings: z.array(findingSchema),
+  /** In words; empty if the host was up to date. */
+  changes: z.array(z.string()),
+});
+
+export const deployAddSchema = z.object({
+  id: z.string(),
+  address: z.string(),
+  bundle: z.string(),
+  joined: z.boolean(),
+});
+
+export const deployRemoveSchema = z.object({ id: z.string(), address: z.string(), removed: z.boolean() });
+
 export const natsCheckSchema = z.object({
   role: z.string(),
   name: z.string(),
