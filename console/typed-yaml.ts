@@ -1,7 +1,8 @@
 /**
  * Reads YAML without losing what was typed. Plain YAML turns 0815, 1.10 and 8949020000012345678 into numbers, which print as 815,
  * 1.1 and a rounded number. Here a value is a number only if the number prints exactly as it was typed; otherwise it stays text.
- * A field that needs text converts with `String` and gets the original.
+ * A field that needs text converts with `String` and gets the original. Only within the data of a config and within a schema, where
+ * no field says what it needs, 1.0 and 1e-5 are numbers as in JSON.
  */
 import {
   Composer,
@@ -11,6 +12,7 @@ import {
   isMap,
   isPair,
   isScalar,
+  isSeq,
   LineCounter,
   type Node,
   type ParseOptions,
@@ -72,16 +74,19 @@ export interface YamlOptions {
   readonly texts?: boolean;
   /** The values may begin with `#`, as roles do. Such a value without quotes is a comment, and is refused. */
   readonly hasRoles?: boolean;
+  /** The whole text is a part of a config's data. */
+  readonly isData?: boolean;
 }
 
 /** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
 export function* yamlDocuments(
   text: string,
-  { texts = false, hasRoles = false }: YamlOptions = {},
+  { texts = false, hasRoles = false, isData = false }: YamlOptions = {},
 ): Generator<YamlDocument> {
   const lines = new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
   const reviver = texts ? numbersAsText : undefined;
+  const mayHaveData = /data|schema/.test(text);
   let offset = 0;
   try {
     for (const document of new Composer(options).compose(new Parser(lines.addNewLine).parse(text))) {
@@ -92,6 +97,7 @@ export function* yamlDocuments(
         throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${error.message}`, remedy);
       }
       refuseMisleading(document, hasRoles ? text : null, lineAt);
+      if (isData || (hasRoles && mayHaveData)) readJsonNumbers(document, isData);
       yield { value: document.toJS({ reviver }), lineOf: (path = []) => lineAt(offsetOf(document, path)) };
     }
   } catch (error) {
@@ -118,10 +124,35 @@ function numbersAsText(_key: unknown, value: unknown): unknown {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
 }
 
+const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
+
+/** A number that is too large to be kept exactly stays text. */
+function readJsonNumbers(document: Document.Parsed, isData: boolean): void {
+  visit(document, {
+    Scalar(key, node, ancestors) {
+      const { type, value, tag } = node;
+      if (key === 'key' || type !== 'PLAIN' || tag !== undefined || typeof value !== 'string') return;
+      if (!jsonNumber.test(value) || Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER) return;
+      const isWithin = ancestors
+        .slice(0, -1)
+        .some(
+          (each) => isPair(each) && isScalar(each.key) && (each.key.value === 'data' || each.key.value === 'schema'),
+        );
+      if (isData || isWithin) node.value = Number(value);
+    },
+  });
+}
+
 function offsetOf(document: Document.Parsed, path: readonly string[]): number {
   let node: unknown = document.contents;
   let offset = document.contents?.range[0];
   for (const key of path) {
+    const item = isSeq(node) ? node.items[Number(key)] : undefined;
+    if (isMap(item) || isSeq(item) || isScalar(item)) {
+      offset = item.range?.[0] ?? offset;
+      node = item;
+      continue;
+    }
     const pair = isMap(node) ? node.items.find((each) => isScalar(each.key) && each.key.value === key) : undefined;
     if (pair === undefined) break;
     offset = isScalar(pair.key) ? pair.key.range?.[0] : offset;

@@ -1,49 +1,84 @@
 /** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
+
+import { compiled } from '../../messaging/compiled-schema.js';
 import { QuorateError, validate } from '../../messaging/errors.js';
-import { kindNamed } from '../../messaging/kinds/index.js';
-import { checkName, checkTags } from '../../messaging/kinds/labels.js';
-import { type EntityPatch, entityDraftSchema, specFields } from '../../messaging/schemas/model.js';
+import { type FeatureGate, featureGates } from '../../messaging/feature-gates.js';
+import { configReferences } from '../../messaging/kinds/config.js';
+import { invalidData, invalidSchema } from '../../messaging/kinds/config-refusal.js';
+import { isJsonMap } from '../../messaging/kinds/document.js';
+import { findKind, kindNamed, type Spec } from '../../messaging/kinds/index.js';
+import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
+import type { EntityReference } from '../../messaging/kinds/kind.js';
+import { checkId, checkName, checkTags } from '../../messaging/kinds/labels.js';
+import { type Entity, type EntityPatch, entityDraftSchema } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { policySides } from '../../messaging/selection.js';
 import { softwareVersion } from '../../messaging/version.js';
-import type { Wanted } from './plan.js';
 
-type Spec = Readonly<Record<string, unknown>>;
+/** An entity to create. Without an id, the leader makes one. */
+export interface Draft {
+  readonly kind: string;
+  readonly id?: string | undefined;
+  readonly name: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly spec: Spec;
+}
 
 /** Each function throws the error with which a controller would refuse the request. */
 export interface EntityRules {
-  checkNew(entity: Pick<Wanted, 'kind' | 'name' | 'tags' | 'spec'>): void;
-  checkPatch(kind: string, patch: EntityPatch): void;
+  /** Returns the spec with its defaults. */
+  checkNew(draft: Draft): Spec;
+  /** Returns the patch of the spec, with defaults in the place of null. */
+  checkPatch(kind: string, patch: EntityPatch): Spec;
+  checkData(type: Pick<Entity, 'name' | 'spec'>, data: unknown): void;
 }
 
-/** A leader of another version may have more kinds and fields. Those are left for it to check. */
-export function entityRules(leader: Pick<NodeStatus, 'version'>): EntityRules {
-  const isOurVersion = leader.version === softwareVersion;
-  const knownPart = (kind: string, spec: Spec): Spec | null => {
-    if (isOurVersion) return spec;
-    const fields = Object.hasOwn(specFields, kind) ? specFields[kind] : undefined;
-    return fields === undefined ? null : Object.fromEntries(Object.entries(spec).filter(([field]) => field in fields));
+/** The validator of JSON Schemas takes time to load, so only commands that meet a config load it. */
+export async function loadSchemaChecker(): Promise<SchemaChecker> {
+  return new (await import('../../messaging/kinds/json-schema.js')).SchemaChecker();
+}
+
+/**
+ * A leader of another version may have more kinds and fields. Those are left for it to check.
+ * @param kinds of the entities that will be checked
+ */
+export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: Iterable<string>): Promise<EntityRules> {
+  const schemas = [...kinds].some((kind) => kind.startsWith('config')) ? await loadSchemaChecker() : null;
+  const parsed = (kind: string, spec: Spec, how: 'parseSpec' | 'parsePatch'): Spec => {
+    if (leader.version === softwareVersion) return kindNamed(kind)[how](spec);
+    const definition = findKind(kind);
+    if (definition === undefined) return spec;
+    const known = Object.entries(spec).filter(([field]) => Object.hasOwn(definition.fields, field));
+    return Object.assign({}, spec, definition[how](Object.fromEntries(known)));
   };
   return {
-    checkNew({ kind, name, tags, spec }) {
-      validate(entityDraftSchema, { kind, name, tags, spec }, 'invalid-entity', kind);
-      const known = knownPart(kind, spec);
+    checkNew({ kind, id, name, tags, spec }) {
+      validate(compiled(entityDraftSchema), { kind, name, tags, spec }, 'invalid-entity', kind);
       checkName(kind, name);
+      checkId(kind, id, name);
       checkTags(kind, tags);
-      if (known !== null) kindNamed(kind).parseSpec(known);
+      const whole = parsed(kind, spec, 'parseSpec');
+      const { schema } = whole;
+      const problem = kind === 'configType' && isJsonMap(schema) ? schemas?.checkSchema(schema) : null;
+      if (problem != null) throw invalidSchema(problem);
+      return whole;
     },
     checkPatch(kind, patch) {
-      const known = knownPart(kind, patch.spec ?? {});
       if (patch.name !== undefined) checkName(kind, patch.name);
       checkTags(kind, patch.tags ?? {});
-      if (known !== null) kindNamed(kind).parsePatch(known);
+      return parsed(kind, patch.spec ?? {}, 'parsePatch');
+    },
+    checkData({ name, spec: { schema } }, data) {
+      const problem = isJsonMap(schema) ? schemas?.checkData(schema, data) : null;
+      if (problem != null) throw invalidData(name, problem);
     },
   };
 }
 
-/** The entities that a valid spec names as `@id`, and that must exist. */
-export function referencesOf(kind: string, spec: Spec): readonly { readonly kind: string; readonly id: string }[] {
-  if (kind !== 'policy') return [];
+/** The entities that a valid spec, or a part of one, names by their ids. They must exist. */
+export function referencesOf(kind: string, spec: Spec): readonly EntityReference[] {
+  if (kind === 'config') return typeof spec['type'] === 'string' ? [{ kind: 'configType', id: spec['type'] }] : [];
+  if (kind !== 'policy') return configReferences(spec);
   return Object.entries(policySides).flatMap(([side, selected]) => {
     const roles: unknown = spec[side];
     const named = Array.isArray(roles) ? roles.map(String).filter((role) => role.startsWith('@')) : [];
@@ -54,4 +89,21 @@ export function referencesOf(kind: string, spec: Spec): readonly { readonly kind
 /** The same error, with the place in the file, and the assurance that nothing was written. */
 export function atPlace(place: string, { code, message, remedy, details }: QuorateError): QuorateError {
   return QuorateError.fromWire({ code, message: `${place}: ${message}; nothing was changed`, remedy, details });
+}
+
+/** The refusal of a whole file that needs a feature; null if the feature is enabled. */
+export function closedGate(gate: FeatureGate, leader: Pick<NodeStatus, 'gates' | 'members'>): QuorateError | null {
+  if (leader.gates.includes(gate)) return null;
+  const older = leader.members
+    .filter(({ protocol }) => protocol.max < featureGates[gate].since)
+    .map(({ id, version }) => `${id} (${version})`);
+  if (older.length === 0)
+    return new QuorateError('gate-closed', `the feature ${gate} is not enabled yet`, {
+      remedy: 'Wait a few seconds: the leader enables it when it has heard from all members.',
+    });
+  const verb = older.length === 1 ? 'does' : 'do';
+  return new QuorateError(
+    'gate-closed',
+    `the feature ${gate} is not enabled: ${older.join(', ')} ${verb} not understand it`,
+  );
 }

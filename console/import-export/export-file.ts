@@ -5,12 +5,14 @@
  */
 
 import * as z from 'zod';
+import { compiled } from '../../messaging/compiled-schema.js';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
 import { toJson, toYaml } from '../presentation/serialize.js';
 import { specValues } from '../presentation/spec-values.js';
+import { repeatedJsonKey } from '../typed-json.js';
 import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
 import { tableOf } from './write-table.js';
@@ -32,6 +34,9 @@ const headSchema = z.object({
   counts: z.record(z.string(), z.int()),
   /** Hash of all entities: see messaging/entity-hash.ts. */
   entitiesSha256: z.string(),
+  /** Only in the model that a router has saved: its id, and whether it holds the `whole` model or its `own` part. */
+  router: z.string().optional(),
+  scope: z.string().optional(),
 });
 export type ExportHead = z.infer<typeof headSchema>;
 
@@ -89,7 +94,15 @@ function pieces(entities: readonly Entity[]): readonly (readonly Entity[])[] {
 
 /** Returns the documents of a file: one for JSON, one or more for YAML. @throws QuorateError `import-invalid` */
 export function parseFile(text: string, where: string): readonly unknown[] {
-  if (/^\s*[{[]/.test(text)) return [parseJson(text, where)];
+  if (/^\s*[{[]/.test(text)) {
+    const value = parseJson(text, where);
+    const repeated = repeatedJsonKey(text);
+    if (repeated === null) return [value];
+    throw invalidImport(
+      `${where}:${repeated.line}: the key ${JSON.stringify(repeated.key)} is given twice`,
+      'Remove one of them.',
+    );
+  }
   try {
     return Array.from(yamlDocuments(text, { hasRoles: true }), ({ value }) => value).filter((value) => value !== null);
   } catch (error) {
@@ -120,6 +133,15 @@ export function isExport(documents: readonly unknown[]): boolean {
  */
 export function readExport(documents: readonly unknown[], where: string): ExportFile {
   const [first, ...others] = documents;
+  const head = readHead(first, where);
+  const inside = z.looseObject({ entities: z.array(z.unknown()) }).safeParse(first);
+  const entities = (inside.success ? inside.data.entities : others).map((each, at) => readEntity(each, at, where));
+  refuseChanged(head, { count: entities.length, sha256: entitiesSha256(entities) }, where);
+  return { head, entities };
+}
+
+/** @throws QuorateError `import-invalid` */
+export function readHead(first: unknown, where: string): ExportHead {
   const version = z.looseObject({ formatVersion: z.int() }).safeParse(first);
   if (version.success && version.data.formatVersion > exportFormatVersion) {
     throw invalidImport(
@@ -129,21 +151,29 @@ export function readExport(documents: readonly unknown[], where: string): Export
   }
   const head = headSchema.safeParse(first, plainWords);
   if (!head.success) throw invalidImport(`${where}: ${firstProblem(head.error, 'the file')}`);
-  const inside = z.looseObject({ entities: z.array(z.unknown()) }).safeParse(first);
-  const entities = (inside.success ? inside.data.entities : others).map((each, at) => {
-    const parsed = entitySchema.safeParse(each, plainWords);
-    if (parsed.success) return { ...parsed.data, spec: specValues(parsed.data.spec) };
-    throw invalidImport(`${where}: entity ${at + 1}: ${firstProblem(parsed.error, 'the entity')}`);
-  });
-  const found = entitiesSha256(entities);
-  if (found !== head.data.entitiesSha256) {
-    const said = Object.values(head.data.counts).reduce((sum, count) => sum + count, 0);
-    throw invalidImport(
-      entities.length === said
-        ? `${where} was changed after the export: its ${said} entities do not match its checksum`
-        : `${where} is incomplete: it should contain ${said} entities, but contains ${entities.length}`,
-      'Export again. To import what was changed by hand, use `quorate model create -f FILE`.',
-    );
-  }
-  return { head: head.data, entities };
+  return head.data;
+}
+
+/** @param at the entity's place in the file, from 0 @throws QuorateError `import-invalid` */
+export function readEntity(given: unknown, at: number, where: string): Entity {
+  const parsed = compiled(entitySchema).safeParse(given, plainWords);
+  if (!parsed.success) throw invalidImport(`${where}: entity ${at + 1}: ${firstProblem(parsed.error, 'the entity')}`);
+  parsed.data.spec = specValues(parsed.data.spec);
+  return parsed.data;
+}
+
+/** @throws QuorateError `import-invalid` unless the entities that were found are those that the header names */
+export function refuseChanged(
+  head: ExportHead,
+  found: { readonly count: number; readonly sha256: string },
+  where: string,
+): void {
+  if (found.sha256 === head.entitiesSha256) return;
+  const said = Object.values(head.counts).reduce((sum, count) => sum + count, 0);
+  throw invalidImport(
+    found.count === said
+      ? `${where} was changed after the export: its ${said} entities do not match its checksum`
+      : `${where} is incomplete: it should contain ${said} entities, but contains ${found.count}`,
+    'Export again. To write what was changed by hand, use `quorate apply -f FILE`.',
+  );
 }

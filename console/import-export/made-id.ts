@@ -1,5 +1,18 @@
 /** Derives ids for entities that come with a name only. The same name always gives the same id. */
 import { createHash } from 'node:crypto';
+import { identifierPattern } from '../../messaging/identifiers.js';
+import { entityIdSchema } from '../../messaging/schemas/model.js';
+
+export const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);
+
+/** A router's id is also a token of subjects. */
+export function isIdOf(kind: string, id: string): boolean {
+  return kind === 'router' ? identifierPattern.test(id) : entityIdSchema.safeParse(id).success;
+}
+
+export function idFromName(kind: string, name: string): string {
+  return madeFrom(name, idLengthMax(kind), (id) => isIdOf(kind, id));
+}
 
 /**
  * The name itself if it is a valid id; otherwise its valid characters and part of its hash, so that different names get different

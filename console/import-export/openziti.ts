@@ -2,20 +2,22 @@
  * Converts an export of OpenZiti (`ziti ops export`, JSON or YAML) to entities of this model. Pure.
  *
  * The file is one object of lists: `identities`, `edgeRouters`, `services`, `servicePolicies`, `edgeRouterPolicies`,
- * `serviceEdgeRouterPolicies`, and others that have no counterpart here. It contains no ids and no times: roles refer to entities
+ * `serviceEdgeRouterPolicies`, `configs`, `configTypes`, and others that have no counterpart here. It contains no ids and no times: roles refer to entities
  * as `@name`, and the ids here are derived from the names. A role without a match is dropped, which can only narrow a
  * policy, and policies that name posture checks are left out. But OpenZiti's exporter (1.3.0 to 2.0.3) writes no policy's posture
  * checks, so an import of a file that has any may grant more access than before.
  */
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
+import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
 import { asNumber, asText, asTruth } from '../presentation/spec-values.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
+import { configSchema, configTypeSchema, OpenZitiConfigs } from './openziti-configs.js';
 import { type RouterPolicy, RouterRoles } from './openziti-routers.js';
-import type { Remark, Source, Wanted } from './plan.js';
+import type { Remark, Source, Wanted } from './source.js';
 
 const strings = z
   .array(z.preprocess(asText, z.string()))
@@ -42,6 +44,7 @@ const edgeRouterSchema = z.looseObject({
   noTraversal: truth,
   disabled: truth,
   isTunnelerEnabled: truth,
+  configs: strings,
 });
 const serviceSchema = z.looseObject({
   ...named,
@@ -72,8 +75,6 @@ const withoutCounterpart: Readonly<Record<string, { readonly kind: string; reado
   externalJwtSigners: { kind: 'external JWT signer', why: 'identities are not authenticated here' },
   authPolicies: { kind: 'auth policy', why: 'identities are not authenticated here' },
   postureChecks: { kind: 'posture check', why: 'posture is not checked here' },
-  configs: { kind: 'config', why: 'services carry no configuration here' },
-  configTypes: { kind: 'config type', why: 'services carry no configuration here' },
 };
 const withCounterpart = [
   'identities',
@@ -84,11 +85,15 @@ const withCounterpart = [
   'serviceEdgeRouterPolicies',
 ] as const;
 
-const fileSchema = z.looseObject(
-  Object.fromEntries(
-    [...withCounterpart, ...Object.keys(withoutCounterpart)].map((key) => [key, z.array(z.unknown()).nullish()]),
-  ),
-);
+/** The keys at the top of an export. */
+export const openZitiKeys: readonly string[] = [
+  ...withCounterpart,
+  'configs',
+  'configTypes',
+  ...Object.keys(withoutCounterpart),
+];
+
+const fileSchema = z.looseObject(Object.fromEntries(openZitiKeys.map((key) => [key, z.array(z.unknown()).nullish()])));
 
 const identityTypes: Readonly<Record<string, string>> = { User: 'user', Device: 'device', Service: 'service' };
 const strategies = ['smartrouting', 'weighted', 'random', 'ha', 'sticky'];
@@ -104,14 +109,11 @@ export function isOpenZiti(documents: readonly unknown[]): boolean {
   return openZitiKeys.some((key) => key in only);
 }
 
-/** The keys at the top of an export. */
-export const openZitiKeys: readonly string[] = [...withCounterpart, ...Object.keys(withoutCounterpart)];
-
 /** @throws QuorateError `import-invalid` if a list does not have OpenZiti's form */
-export function readOpenZiti(documents: readonly unknown[], where: string): Source {
+export function readOpenZiti(documents: readonly unknown[], where: string, checker: SchemaChecker): Source {
   const file = fileSchema.safeParse(documents[0], plainWords);
   if (!file.success) throw malformed(where, file.error);
-  const source = new Translation(file.data, where).source();
+  const source = new Translation(file.data, where, checker).source();
   refusePart(file.data, where);
   return source;
 }
@@ -144,14 +146,28 @@ class Translation {
     identity: new Map<string, string>(),
     service: new Map<string, string>(),
     router: new Map<string, string>(),
+    config: new Map<string, string>(),
+    configType: new Map<string, string>(),
   };
+  readonly #configs: OpenZitiConfigs;
 
-  constructor(file: Readonly<Record<string, unknown>>, where: string) {
+  constructor(file: Readonly<Record<string, unknown>>, where: string, checker: SchemaChecker) {
+    this.#configs = new OpenZitiConfigs(
+      {
+        idOf: this.#idOf.bind(this),
+        take: this.#take.bind(this),
+        change: this.#change.bind(this),
+        leaveOut: (kind, name, why) => this.#leftOut.push({ kind, name, why }),
+      },
+      checker,
+    );
     this.#file = file;
     this.#where = where;
   }
 
   source(): Source {
+    for (const type of this.#list('configTypes', configTypeSchema)) this.#configs.takeType(type);
+    for (const config of this.#list('configs', configSchema)) this.#configs.takeConfig(config);
     for (const router of this.#list('edgeRouters', edgeRouterSchema)) this.#takeRouter(router);
     for (const service of this.#list('services', serviceSchema)) this.#takeService(service);
     for (const identity of this.#list('identities', identitySchema)) this.#takeIdentity(identity);
@@ -160,7 +176,7 @@ class Translation {
       for (const { name } of this.#list(key, z.looseObject({ name: z.string() })))
         this.#leftOut.push({ kind, name, why });
     for (const [key, value] of Object.entries(this.#file))
-      if (!(key in withoutCounterpart) && !withCounterpart.some((each) => each === key))
+      if (!openZitiKeys.includes(key))
         this.#notes.push(`${key} (${Array.isArray(value) ? value.length : 'not a list'}) is not known, and left out`);
     for (const [was, is] of this.#renamedAttributes)
       this.#notes.push(`the role attribute "${was}" is called ${is} here, in all entities`);
@@ -171,6 +187,7 @@ class Translation {
       );
     return {
       mayWidenAccess: this.#list('postureChecks', z.unknown()).length > 0 ? true : undefined,
+      mayLoseConfigs: true,
       title: 'an export of OpenZiti',
       wanted: this.#wanted,
       leftOut: this.#leftOut,
@@ -197,6 +214,7 @@ class Translation {
       ...(disabled === true ? { disabled } : {}),
       ...(noTraversal === true ? { noTraversal } : {}),
       ...(typeof cost === 'number' && cost > 0 ? { cost: Math.min(65_535, Math.round(cost)) } : {}),
+      ...this.#configs.fieldOf('router', name, router.configs),
     };
     this.#take('router', id, name, router.tags, spec);
   }
@@ -205,7 +223,6 @@ class Translation {
     const { name, configs, terminatorStrategy, encryptionRequired } = service;
     const id = this.#idOf('service', name);
     if (id === null) return;
-    if (configs.length > 0) this.#change('service', name, 'without its configs, which services do not carry here');
     const isKnown = terminatorStrategy == null || strategies.includes(terminatorStrategy);
     if (!isKnown)
       this.#change('service', name, `the terminator strategy ${terminatorStrategy} is not known here: smartrouting`);
@@ -213,6 +230,7 @@ class Translation {
       roleAttributes: this.#attributes('service', name, service.roleAttributes),
       ...(encryptionRequired == null ? {} : { encryptionRequired }),
       ...(terminatorStrategy == null || !isKnown ? {} : { terminatorStrategy }),
+      ...this.#configs.fieldOf('service', name, configs),
     });
   }
 
@@ -316,7 +334,11 @@ class Translation {
   }
 
   /** Null if the entity cannot be imported; the reason is recorded. */
-  #idOf(kind: 'identity' | 'service' | 'router' | 'policy', name: string, pattern?: RegExp): string | null {
+  #idOf(
+    kind: 'identity' | 'service' | 'router' | 'policy' | 'config' | 'configType',
+    name: string,
+    pattern?: RegExp,
+  ): string | null {
     const leaveOut = (why: string): null => {
       this.#leftOut.push({ kind, name, why });
       return null;

@@ -1,103 +1,261 @@
-/** Plans an import without changing anything. Pure. */
+/**
+ * Plans an import without changing anything, and verifies it afterwards. The file and the model are both read in the order of
+ * ids and compared side by side, so neither is held in memory: only the file's names, and the entities that concern others.
+ */
 import { canonicalJson } from '../../messaging/entity-hash.js';
+import { toQuorateError } from '../../messaging/errors.js';
+import { usesConfigs } from '../../messaging/kinds/config.js';
 import type { Entity } from '../../messaging/schemas/model.js';
-import { keyOf } from './read-model.js';
+import { type EntityRules, referencesOf } from './entity-rules.js';
+import { invalidImport } from './invalid-import.js';
+import { byReferences, Planner } from './planner.js';
+import type { AnySource, Remark, Wanted } from './source.js';
 
-/** An entity that the import must create. */
-export interface Wanted {
+/** The model's entities of one kind, in pages, in the order of their ids. */
+export type ReadKind = (kind: string) => AsyncIterable<readonly Entity[]> | Iterable<readonly Entity[]>;
+
+/** What the import does with an entity of the file. */
+const fate = { create: 0, there: 1, leftOut: 2 } as const;
+
+interface KindPlan {
   readonly kind: string;
-  readonly id: string;
-  readonly name: string;
-  readonly tags: Readonly<Record<string, string>>;
-  readonly spec: Readonly<Record<string, unknown>>;
-  /** The whole entity, with version and times, from a Quorate export; null: they start anew. */
-  readonly entity: Entity | null;
-  /** The entity's line in the file, if that is known. */
-  readonly line?: number;
-}
-
-/** An entity of the file that is left out or changed by the import, with the reason. */
-export interface Remark {
-  readonly kind: string;
-  readonly name: string;
-  readonly why: string;
-}
-
-/** The contents of a file, in the same form for all sources. */
-export interface Source {
-  /** Description of the file for the operator. */
-  readonly title: string;
-  readonly wanted: readonly Wanted[];
-  readonly leftOut: readonly Remark[];
-  /** Entities that are imported with changes. */
-  readonly changed: readonly Remark[];
-  /** Remarks about the file as a whole. */
-  readonly notes: readonly string[];
-  /** Set if the policies of the file may have had conditions that the file does not show. */
-  readonly mayWidenAccess?: true;
-  /** Hash of all entities in a Quorate export. */
-  readonly entitiesSha256: string | null;
+  /** In the order of their ids. */
+  readonly wanted: Iterable<Wanted>;
+  /** One `fate` for each of them. */
+  readonly fates: Uint8Array;
 }
 
 export interface ImportPlan {
-  readonly create: readonly Wanted[];
+  /** In the order in which they are to be written. */
+  readonly kinds: readonly KindPlan[];
+  /** Numbers of entities by kind. */
+  readonly create: Readonly<Record<string, number>>;
   /** Entities that the model already holds unchanged. */
-  readonly there: readonly Wanted[];
+  readonly there: Readonly<Record<string, number>>;
   readonly leftOut: readonly Remark[];
+  /** Valid entities that the controllers will refuse, because they refer to one that is left out. */
+  readonly refused: readonly Remark[];
+  readonly usesConfigs: boolean;
 }
 
-/** Entities that others refer to come first. */
-const kindOrder = ['router', 'service', 'identity', 'policy'];
+export function entitiesByKind({ wanted, byKind }: AnySource): ReadonlyMap<string, Iterable<Wanted>> {
+  if (byKind !== undefined) return byKind;
+  return Map.groupBy(
+    [...wanted].sort((a, b) => (a.id < b.id ? -1 : Number(a.id > b.id))),
+    ({ kind }) => kind,
+  );
+}
 
-export function planImport(source: Source, held: readonly Entity[]): ImportPlan {
-  const byKey = new Map(held.map((entity) => [keyOf(entity), entity]));
-  const names = new Map(held.map((entity) => [nameKey(entity), entity.id]));
-  const create: Wanted[] = [];
-  const there: Wanted[] = [];
-  const leftOut: Remark[] = [...source.leftOut];
-  for (const wanted of source.wanted.toSorted((a, b) => placeOf(a) - placeOf(b))) {
-    const known = byKey.get(keyOf(wanted));
-    const holder = names.get(nameKey(wanted));
-    const { kind, name } = wanted;
-    if (known !== undefined && isSame(wanted, known)) there.push(wanted);
-    else if (known !== undefined)
-      leftOut.push({
-        kind,
-        name,
-        why: `the id ${wanted.id} already belongs to an entity with other values`,
-      });
-    else if (holder !== undefined)
-      leftOut.push({ kind, name, why: `the ${kind} with the id ${holder} already has that name` });
-    else create.push(wanted);
+/** @throws QuorateError `import-invalid` with the first entity that is not valid */
+export function planImport(source: AnySource, read: ReadKind, rules: EntityRules, where: string): Promise<ImportPlan> {
+  return new ImportPlanning(source, rules, where).plan(read);
+}
+
+class ImportPlanning {
+  readonly #source: AnySource;
+  readonly #rules: EntityRules;
+  readonly #where: string;
+  readonly #planner: Planner;
+  /** By kind: the names in the file, the ids that the file refers to, and those of them that it leaves out. */
+  readonly #names = new SetsByKind();
+  readonly #referred = new SetsByKind();
+  readonly #referredLeftOut = new SetsByKind();
+  readonly #leftOut: Remark[];
+  readonly #refused: Remark[] = [];
+  #usesConfigs = false;
+
+  constructor(source: AnySource, rules: EntityRules, where: string) {
+    this.#source = source;
+    this.#rules = rules;
+    this.#where = where;
+    this.#planner = new Planner(rules);
+    this.#leftOut = [...source.leftOut];
   }
-  return { create, there, leftOut };
+
+  async plan(read: ReadKind): Promise<ImportPlan> {
+    for (const wanted of this.#source.wanted) this.#survey(wanted);
+    const byKind = entitiesByKind(this.#source);
+    const kinds: KindPlan[] = [];
+    for (const kind of [...new Set([...byKind.keys(), ...this.#referred.kinds()])].sort(byReferences)) {
+      const plan = { kind, wanted: byKind.get(kind) ?? [], fates: new Uint8Array(this.#names.of(kind).size) };
+      await this.#meet(plan, read);
+      this.#decide(plan);
+      this.#names.of(kind).clear();
+      if (plan.fates.length > 0) kinds.push(plan);
+    }
+    const [create, there] = [countsOf(kinds, fate.create), countsOf(kinds, fate.there)];
+    return { kinds, create, there, leftOut: this.#leftOut, refused: this.#refused, usesConfigs: this.#usesConfigs };
+  }
+
+  #survey(wanted: Wanted): void {
+    const { kind, name, spec } = wanted;
+    try {
+      this.#rules.checkNew(wanted);
+    } catch (error) {
+      const { message, remedy } = toQuorateError(error);
+      this.#refuse(wanted, message, remedy);
+    }
+    if (this.#names.of(kind).has(name)) this.#refuseRepeated(wanted);
+    this.#names.of(kind).add(name);
+    for (const each of referencesOf(kind, spec)) this.#referred.of(each.kind).add(each.id);
+    this.#usesConfigs ||= usesConfigs(kind, spec);
+  }
+
+  /** Finds the entities that are there already, and keeps those of the model that are in the way or referred to. */
+  #meet({ kind, wanted, fates }: KindPlan, read: ReadKind): Promise<void> {
+    const [names, referred] = [this.#names.of(kind), this.#referred.of(kind)];
+    return sideBySide(wanted, read(kind), (held, same, place) => {
+      const isThere = same !== undefined && isSame(same, held);
+      if (isThere) fates[place] = fate.there;
+      if (referred.has(held.id) || (!isThere && (same !== undefined || names.has(held.name)))) this.#planner.put(held);
+    });
+  }
+
+  #decide({ kind, wanted, fates }: KindPlan): void {
+    let place = 0;
+    let lastId = '';
+    for (const each of wanted) {
+      if (each.id === lastId) this.#refuseRepeated(each);
+      lastId = each.id;
+      const why = fates[place] === fate.there ? null : this.#try(each);
+      if (why !== null) {
+        fates[place] = fate.leftOut;
+        this.#leftOut.push({ kind, name: each.name, why });
+        if (this.#referred.of(kind).has(each.id)) this.#referredLeftOut.of(kind).add(each.id);
+      }
+      place += 1;
+    }
+  }
+
+  /** The reason to leave the entity out; null if it is to be written. */
+  #try(wanted: Wanted): string | null {
+    const { kind, id, name, spec } = wanted;
+    const isReferred = this.#referred.of(kind).has(id);
+    try {
+      const entity = this.#planner.tryCreate(wanted);
+      if (isReferred) this.#planner.put(entity);
+      return null;
+    } catch (error) {
+      const { code, message, remedy } = toQuorateError(error);
+      if (code === 'already-exists') return `the id ${id} already belongs to an entity with other values`;
+      if (code === 'name-taken')
+        return `the ${kind} with the id ${this.#planner.named(kind, name)?.id} already has that name`;
+      if (code !== 'reference-missing') this.#refuse(wanted, message, remedy);
+    }
+    const missing = referencesOf(kind, spec).filter((each) => this.#planner.get(each.kind, each.id) === undefined);
+    const unknown = missing.find((each) => !this.#referredLeftOut.of(each.kind).has(each.id));
+    if (unknown !== undefined && this.#source.isPart !== true)
+      this.#refuse(
+        wanted,
+        `it refers to the ${unknown.kind} with the id ${unknown.id}, which is neither in the file nor in the model`,
+        'Correct the reference, or add that entity.',
+      );
+    this.#refused.push({
+      kind,
+      name,
+      why: `it refers to the ${missing[0]?.kind} ${missing[0]?.id}, which is ${unknown === undefined ? 'left out' : 'missing'}`,
+    });
+    if (isReferred) this.#referredLeftOut.of(kind).add(id);
+    return null;
+  }
+
+  #refuseRepeated(wanted: Wanted): never {
+    return this.#refuse(
+      wanted,
+      `the file has another ${wanted.kind} with this id or name`,
+      'Rename or delete one of them.',
+    );
+  }
+
+  #refuse({ line, kind, name }: Wanted, problem: string, remedy: string): never {
+    const place = line === undefined ? `the ${kind} ${JSON.stringify(name)}` : `line ${line}`;
+    throw invalidImport(`${this.#where}: ${place}: ${problem}; nothing was changed`, remedy);
+  }
 }
 
-/** Whether the existing entity equals the wanted one. */
+class SetsByKind {
+  readonly #sets = new Map<string, Set<string>>();
+
+  of(kind: string): Set<string> {
+    const set = this.#sets.get(kind) ?? new Set();
+    this.#sets.set(kind, set);
+    return set;
+  }
+
+  kinds(): readonly string[] {
+    return [...this.#sets.keys()];
+  }
+}
+
+/** Calls `meet` with each held entity, the wanted one with the same id if there is any, and the place of that one. */
+async function sideBySide(
+  wanted: Iterable<Wanted>,
+  pages: ReturnType<ReadKind>,
+  meet: (held: Entity, same: Wanted | undefined, place: number) => void,
+): Promise<void> {
+  const waiting = wanted[Symbol.iterator]();
+  let next = waiting.next();
+  let place = 0;
+  for await (const page of pages) {
+    for (const held of page) {
+      for (; next.done !== true && next.value.id < held.id; place += 1) next = waiting.next();
+      meet(held, next.done !== true && next.value.id === held.id ? next.value : undefined, place);
+    }
+  }
+}
+
+function countsOf(kinds: readonly KindPlan[], counted: number): Record<string, number> {
+  const counts = kinds.map(({ kind, fates }) => [kind, fates.filter((each) => each === counted).length] as const);
+  return Object.fromEntries(counts.filter(([, count]) => count > 0));
+}
+
+function* where(wanted: Iterable<Wanted>, isTaken: (place: number) => boolean): Generator<Wanted> {
+  let place = 0;
+  for (const each of wanted) {
+    if (isTaken(place)) yield each;
+    place += 1;
+  }
+}
+
+/** The entities to create, by kind. Those of one kind can be created in any order and at the same time. */
+export function phasesOf({ kinds }: ImportPlan): readonly Iterable<Wanted>[] {
+  return kinds.map(({ wanted, fates }) => where(wanted, (place) => fates[place] === fate.create));
+}
+
+const missingNamedMax = 100;
+
+/** The entities that should be in the model after the import, and are not: their number, and the first of them. */
+export async function missingAfter(
+  { kinds }: ImportPlan,
+  read: ReadKind,
+): Promise<{ readonly count: number; readonly first: readonly Wanted[] }> {
+  const first: Wanted[] = [];
+  let count = 0;
+  for (const { kind, wanted, fates } of kinds) {
+    const isMissing = fates.map((each) => Number(each !== fate.leftOut));
+    await sideBySide(wanted, read(kind), (held, same, place) => {
+      if (same !== undefined && isSame(same, held)) isMissing[place] = 0;
+    });
+    if (!isMissing.includes(1)) continue;
+    for (const each of where(wanted, (place) => isMissing[place] === 1)) {
+      count += 1;
+      if (first.length < missingNamedMax) first.push(each);
+    }
+  }
+  return { count, first };
+}
+
+/** Whether the existing entity equals the wanted one, which has the same id. */
 export function isSame({ entity, name, tags, spec }: Wanted, held: Entity): boolean {
+  const hasSameStamps =
+    entity === null ||
+    (entity.version === held.version && entity.createdAt === held.createdAt && entity.updatedAt === held.updatedAt);
   // Compare only the given fields: the existing entity also has defaults, and perhaps fields from a newer version.
-  const given = Object.fromEntries(Object.keys(spec).map((key) => [key, held.spec[key]]));
-  if (entity !== null) return canonicalJson(entity) === canonicalJson({ ...held, spec: given });
-  return name === held.name && canonicalJson([tags, spec]) === canonicalJson([held.tags, given]);
+  const hasSameFields = Object.keys(spec).every((field) => isSameJson(spec[field], held.spec[field]));
+  return hasSameStamps && name === held.name && isSameJson(tags, held.tags) && hasSameFields;
 }
 
-/** Groups the entities by kind. Those of one group can be created in any order and at the same time. */
-export function phasesOf(create: readonly Wanted[]): readonly (readonly Wanted[])[] {
-  const phases = Map.groupBy(create, placeOf);
-  return [...phases.keys()].sort((a, b) => a - b).map((place) => phases.get(place) ?? []);
-}
-
-/** Unknown kinds come last, because they may refer to any other. */
-function placeOf({ kind }: Wanted): number {
-  const place = kindOrder.indexOf(kind);
-  return place < 0 ? kindOrder.length : place;
-}
-
-function nameKey({ kind, name }: { readonly kind: string; readonly name: string }): string {
-  return `${kind}/${name}`;
-}
-
-/** Number of entities of each kind. */
-export function countByKind(of: readonly { readonly kind: string }[]): Record<string, number> {
-  return Object.fromEntries([...Map.groupBy(of, ({ kind }) => kind)].map(([kind, each]) => [kind, each.length]));
+/** Equal values mostly have their keys in the same order, which is much faster to compare. */
+function isSameJson(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) === JSON.stringify(other) || canonicalJson(one) === canonicalJson(other);
 }

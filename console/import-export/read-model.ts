@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { comparable, type Position } from '../../messaging/position.js';
+import type { ApiResult } from '../../messaging/schemas/api.js';
 import type { Entity, ModelChange } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 
@@ -54,7 +55,7 @@ export async function readModel(options: ReadModelOptions): Promise<WholeModel> 
 }
 
 async function readOnce(options: ReadModelOptions): Promise<WholeModel> {
-  const { client, kinds, onProgress, signal, pageSize = pageSizeDefault } = options;
+  const { client, kinds, onProgress, signal, pageSize } = options;
   const status = await client.request('status.get', {}, { node: 'leader', signal });
   if (status.position === null) throw new QuorateError('not-a-member');
   const counts = status.storage?.entities ?? {};
@@ -62,22 +63,30 @@ async function readOnce(options: ReadModelOptions): Promise<WholeModel> {
   const entities = new Map<string, Entity>();
   let newest = status.position;
   for (const kind of new Set([...kinds, ...Object.keys(counts)])) {
-    for (let after: string | undefined, more = true; more; ) {
-      signal?.throwIfAborted();
-      const page = await client.request(
-        'model.list',
-        { kind, after, limit: pageSize },
-        { signal, timeoutMs: pagePatienceMs },
-      );
+    for await (const page of pagesOf(client, kind, signal, pageSize)) {
       for (const entity of page.entities) entities.set(keyOf(entity), entity);
       newest = later(newest, page.position);
-      after = page.entities.at(-1)?.id;
-      more = page.more;
       onProgress?.(entities.size, Math.max(total, entities.size));
     }
   }
   const position = await layOver(options, entities, { since: status.position, atLeast: newest });
   return { entities: [...entities.values()], position, status };
+}
+
+/** The entities of one kind in the order of their ids. The pages come from different moments. */
+export async function* pagesOf(
+  client: ApiClient,
+  kind: string,
+  signal: AbortSignal | undefined,
+  limit = pageSizeDefault,
+): AsyncGenerator<ApiResult<'model.list'>> {
+  for (let after: string | undefined, more = true; more; ) {
+    signal?.throwIfAborted();
+    const page = await client.request('model.list', { kind, after, limit }, { signal, timeoutMs: pagePatienceMs });
+    yield page;
+    after = page.entities.at(-1)?.id;
+    more = page.more;
+  }
 }
 
 /** Applies the changes after `since` until the position `atLeast` is reached. Returns the position of the last answer. */
@@ -109,7 +118,8 @@ function lay(entities: Map<string, Entity>, { type, entity }: ModelChange): void
   else entities.set(keyOf(entity), entity);
 }
 
-function later(held: Position, seen: Position): Position {
+/** @throws QuorateError `snapshot-required` if the positions belong to different histories */
+export function later(held: Position, seen: Position): Position {
   if (!comparable(held, seen))
     throw new QuorateError('snapshot-required', 'a new history of the model began while it was read', {
       remedy: 'Run it again.',

@@ -1,10 +1,23 @@
 /** Recognises the format of a file to import, and reads it. */
+import { byKindAndId, EntityHash } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
-import { isExport, parseFile, readExport } from './export-file.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import { loadSchemaChecker } from './entity-rules.js';
+import {
+  type ExportHead,
+  isExport,
+  parseFile,
+  readEntity,
+  readExport,
+  readHead,
+  refuseChanged,
+} from './export-file.js';
+import { streamExport } from './export-stream.js';
 import { invalidImport } from './invalid-import.js';
 import { isOpenZiti, openZitiKeys, readOpenZiti } from './openziti.js';
-import type { Source } from './plan.js';
+import { PackedList } from './packed-list.js';
+import type { AnySource, Wanted } from './source.js';
 import { readTable } from './table.js';
 import { isTable } from './table-header.js';
 
@@ -15,15 +28,19 @@ const exportKey = new RegExp(
 );
 const sniffedCharactersMax = 65_536;
 
+export function looksLikeTable(text: string, where: string): boolean {
+  const isDocument = /^\s*\{/.test(text) || exportKey.test(text.slice(0, sniffedCharactersMax));
+  return /\.[ct]sv$/i.test(where) || (!isDocument && isTable(text));
+}
+
 /**
  * @param where the name of the file
  * @param kind of every row, for a table without a column for it
  * @throws QuorateError `import-invalid`, or `usage` if `kind` is given for another format
  */
-export function readSource(text: string, where: string, kind: string | undefined): Source {
+export async function readSource(text: string, where: string, kind: string | undefined): Promise<AnySource> {
   if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: the export may have failed.');
-  const isDocument = /^\s*\{/.test(text) || exportKey.test(text.slice(0, sniffedCharactersMax));
-  if (/\.[ct]sv$/i.test(where) || (!isDocument && isTable(text))) return readTable(text, where, kind);
+  if (looksLikeTable(text, where)) return readTable(text, where, kind);
   if (kind !== undefined)
     throw new QuorateError('usage', '--kind is for tables (CSV)', {
       remedy: 'Leave it out: the file says what its entities are.',
@@ -31,19 +48,68 @@ export function readSource(text: string, where: string, kind: string | undefined
   const documents = parseFile(text, where);
   if (isExport(documents)) {
     const { head, entities } = readExport(documents, where);
-    const { cluster, position, exportedAt, entitiesSha256 } = head;
-    return {
-      title: `an export of the cluster ${cluster} at ${formatPosition(position)}, of ${exportedAt}`,
-      wanted: entities.map((entity) => ({ ...entity, entity })),
-      leftOut: [],
-      changed: [],
-      notes: [],
-      entitiesSha256,
-    };
+    return sourceOfExport(head, entities.map(wantedOf));
   }
-  if (isOpenZiti(documents)) return readOpenZiti(documents, where);
+  if (isOpenZiti(documents)) return readOpenZiti(documents, where, await loadSchemaChecker());
   throw invalidImport(
     `${where} is not an export of Quorate or OpenZiti, and not a table`,
-    'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; single entities are taken by `quorate model create -f FILE`.',
+    'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; single entities are taken by `quorate apply -f FILE`.',
   );
+}
+
+/**
+ * Reads an export without holding its text or its entities. Null if the lines are not an export as `quorate export` writes it.
+ * @throws QuorateError `import-invalid`
+ */
+export function streamSource(lines: Iterable<string>, where: string): AnySource | null {
+  const lists = new Map<string, PackedList<Entity>>();
+  const hash = new EntityHash();
+  let head: ExportHead | undefined;
+  let last: Entity | undefined;
+  let count = 0;
+  const isWhole = streamExport(lines, ({ value, isHead }) => {
+    if (isHead === true) head = readHead(value, where);
+    if (isHead === true || value === null) return true;
+    const entity = readEntity(value, count, where);
+    if (last !== undefined && byKindAndId(last, entity) >= 0) return false;
+    const list = lists.get(entity.kind) ?? new PackedList();
+    lists.set(entity.kind, list);
+    list.push(entity);
+    hash.add(entity);
+    last = entity;
+    count += 1;
+    return true;
+  });
+  if (!isWhole || head === undefined || count === 0) return null;
+  refuseChanged(head, { count, sha256: hash.digest() }, where);
+  const byKind = new Map([...lists].map(([kind, list]) => [kind, wantedIn([list])]));
+  return Object.assign(sourceOfExport(head, wantedIn([...lists.values()])), { byKind });
+}
+
+function wantedIn(lists: readonly Iterable<Entity>[]): Iterable<Wanted> {
+  return {
+    *[Symbol.iterator]() {
+      for (const list of lists) for (const entity of list) yield wantedOf(entity);
+    },
+  };
+}
+
+function wantedOf(entity: Entity): Wanted {
+  const { kind, id, name, tags, spec } = entity;
+  return { kind, id, name, tags, spec, entity };
+}
+
+function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
+  const { cluster, position, exportedAt, entitiesSha256, router, scope } = head;
+  const what = router === undefined ? 'an export of' : `the model that the router ${router} saved of`;
+  const part = `it holds only the part of the model that concerns ${router}: import the files of the other routers too, and this one again if a policy was refused`;
+  return {
+    title: `${what} the cluster ${cluster} at ${formatPosition(position)}, of ${exportedAt}`,
+    wanted,
+    leftOut: [],
+    changed: [],
+    notes: scope === 'own' ? [part] : [],
+    isPart: scope === 'own',
+    entitiesSha256,
+  };
 }

@@ -1,80 +1,52 @@
-/**
- * Carries out the plan of an import with many requests at a time; entities that others refer to come first. The requests are
- * numbered under one id, so that they are undone together, and each is repeated until its outcome is known. Existing entities
- * count as done, so an interrupted import can simply be run again.
- */
-import type { ApiClient } from '../../messaging/api-client.js';
+/** Carries out the plan of an import. Existing entities count as done, so an interrupted import can simply be run again. */
+import type { ApiClient, RequestOptions } from '../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { newRequestId, nthRequestId } from '../../messaging/identifiers.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-import { isSame, phasesOf, type Remark, type Wanted } from './plan.js';
-
-/** Requests at the same time: enough for the leader to write many at once, also on a busy machine, and far below its limit. */
-const underWayMax = 1_024;
-/** On a busy machine they take seconds. Sending them again sooner would only add to its work. */
-const attemptMs = 10_000;
-/**
- * Time without any answer after which the import stops; long enough for an election and a busy leader. An entity whose answer is
- * late is sent again as long as others get theirs.
- */
-const patienceMs = 60_000;
+import type { Position } from '../../messaging/position.js';
+import { isSame } from './plan.js';
+import { type WriteOptions, Writes } from './run-writes.js';
+import type { Remark, Wanted } from './source.js';
 
 export interface ImportOutcome {
   readonly imported: number;
   /** Equal entities that somebody else created meanwhile. */
   readonly existed: number;
   readonly refused: readonly Remark[];
+  /** Position of the last entity that was written; null if there is none. */
+  readonly written: Position | null;
 }
 
-export interface RunImportOptions {
+export interface RunImportOptions extends WriteOptions {
   readonly client: ApiClient;
-  readonly signal: AbortSignal;
-  readonly onProgress: (done: number) => void;
+  /** Number of entities in all phases. */
+  readonly total: number;
 }
 
 /**
  * A refused entity does not stop the others. Any other failure (no leader, no NATS) ends the import, and the error tells how far
  * it came.
  */
-export async function runImport(create: readonly Wanted[], options: RunImportOptions): Promise<ImportOutcome> {
-  const tally = { imported: 0, existed: 0 };
+export async function runImport(
+  phases: readonly Iterable<Wanted>[],
+  options: RunImportOptions,
+): Promise<ImportOutcome> {
+  let [imported, existed] = [0, 0];
   const refused: Remark[] = [];
-  let failure: QuorateError | undefined;
-  const importId = newRequestId();
-  let sent = 0;
-
-  const done = (): number => tally.imported + tally.existed + refused.length;
-
-  async function one(wanted: Wanted, requestId = nthRequestId(importId, ++sent)): Promise<void> {
-    const before = done();
+  const writes = new Writes(options);
+  await writes.run<Wanted>(phases, async (wanted, request) => {
     try {
-      const existed = await importOne(options, wanted, requestId);
-      tally[existed ? 'existed' : 'imported'] += 1;
+      const position = await importOne(options.client, wanted, request);
+      if (position === null) existed += 1;
+      else imported += 1;
+      return position;
     } catch (error) {
       const { code, message } = toQuorateError(error);
-      // The cluster works, and only this answer is late.
-      if (isRetryable(error) && done() > before && !options.signal.aborted) return one(wanted, requestId);
       if (!refusals.has(code)) throw error;
       refused.push({ kind: wanted.kind, name: wanted.name, why: message });
+      return null;
     }
-    options.onProgress(done());
-  }
-
-  for (const phase of phasesOf(create)) {
-    const waiting = phase.values();
-    const worker = async (): Promise<void> => {
-      for (const wanted of waiting) {
-        if (failure !== undefined || options.signal.aborted) return;
-        await one(wanted).catch((error: unknown) => {
-          failure ??= toQuorateError(error);
-        });
-      }
-    };
-    await Promise.all(Array.from({ length: Math.min(underWayMax, phase.length) }, worker));
-    if (failure !== undefined || options.signal.aborted) break;
-  }
-  if (failure !== undefined) throw stopped(failure, tally.imported + tally.existed, create.length);
-  return { ...tally, refused };
+  });
+  if (writes.failure !== null) throw stopped(writes.failure, imported + existed, options.total);
+  return { imported, existed, refused, written: writes.position };
 }
 
 /** Refusals that concern one entity. Any other error concerns the whole import. */
@@ -88,19 +60,20 @@ const refusals: ReadonlySet<string> = new Set([
   'too-large',
 ]);
 
-/** Returns whether the entity existed already. */
-async function importOne({ client, signal }: RunImportOptions, wanted: Wanted, requestId: string): Promise<boolean> {
+/** Returns the position of the change; null if the entity existed already. */
+async function importOne(client: ApiClient, wanted: Wanted, options: RequestOptions): Promise<Position | null> {
   const { kind, id, name, tags, spec, entity } = wanted;
-  const options = { signal, requestId, attemptMs, timeoutMs: patienceMs };
-  if (entity !== null) return (await client.request('model.import', { entity }, options)).existed;
+  if (entity !== null) {
+    const { existed, position } = await client.request('model.import', { entity }, options);
+    return existed ? null : position;
+  }
   try {
-    await client.request('model.create', { kind, id, name, tags: { ...tags }, spec: { ...spec } }, options);
-    return false;
+    return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
   } catch (error) {
     if (toQuorateError(error).code !== 'already-exists') throw error;
-    const held: Entity = (await client.request('model.get', { kind, id }, { signal })).entity;
-    if (!isSame(wanted, held)) throw error;
-    return true;
+    const held = await client.request('model.get', { kind, id }, { signal: options.signal });
+    if (!isSame(wanted, held.entity)) throw error;
+    return null;
   }
 }
 

@@ -1,5 +1,5 @@
 /** Finds the header of a table, and the meaning of each column. The header need not be the first row. */
-import { specFields } from '../../messaging/schemas/model.js';
+import { documentFields, specFields } from '../../messaging/schemas/model.js';
 import { firstRow } from './csv.js';
 
 export const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;
@@ -32,7 +32,13 @@ const simplified = (title: string): string => title.toLowerCase().replaceAll(/[\
 const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ...(['kind', 'id', 'name'] as const).map((what) => [what, { what }] as const),
   ...allFields.map((field) => [simplified(field), { what: 'field', field }] as const),
+  ...Object.values(documentFields).map((field) => [simplified(titleOfField(field)), { what: 'field', field }] as const),
 ]);
+
+/** Many spreadsheets have a column "data" of their own, so the title of a field with nested JSON says so. */
+export function titleOfField(field: string): string {
+  return Object.values(documentFields).includes(field) ? `${field} (JSON)` : field;
+}
 
 function meaningOf(title: string): Meaning | null {
   const [, key] = /^tags?[.:\s]\s*([A-Za-z0-9_.:/-]{1,128})$/i.exec(title) ?? [];

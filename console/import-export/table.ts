@@ -3,13 +3,13 @@
  * Columns are recognised by the names in the header row, which need not be the first. The operator sees how each column was
  * understood before anything is imported.
  */
-import { identifierPattern } from '../../messaging/identifiers.js';
-import { entityIdSchema, specFields } from '../../messaging/schemas/model.js';
+import { documentFields, specFields } from '../../messaging/schemas/model.js';
 import { specValue, typeOfField } from '../presentation/spec-values.js';
+import { repeatedJsonKey } from '../typed-json.js';
 import { type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
-import { isCutOff, madeFrom } from './made-id.js';
-import type { Remark, Source, Wanted } from './plan.js';
+import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
+import type { Remark, Source, Wanted } from './source.js';
 import { columnsOf, findHeader, type Header, separators } from './table-header.js';
 
 /**
@@ -106,7 +106,7 @@ class Table {
   #isHeader({ line, cells }: Row): boolean {
     const { titles, meanings, known } = this.#header;
     const kindAt = meanings.findIndex((meaning) => meaning?.what === 'kind');
-    if (Object.hasOwn(specFields, cells[kindAt]?.trim().toLowerCase() ?? '')) return false;
+    if (kindCalled(cells[kindAt]) !== undefined) return false;
     const columns = columnsOf(cells);
     if (columns === null) return false;
     const isSame = titles.every((title, at) => title.toLowerCase() === (columns.titles[at] ?? '').toLowerCase());
@@ -143,25 +143,27 @@ class Table {
     tags: Readonly<Record<string, string>>,
     spec: Readonly<Record<string, unknown>>,
   ): void {
-    const kind = given.kind?.toLowerCase() ?? '';
-    const fields = Object.hasOwn(specFields, kind) ? specFields[kind] : undefined;
+    const kind = kindCalled(given.kind) ?? '';
+    const fields = specFields[kind];
     if (fields === undefined)
       return this.#refuse(
         line,
-        kind === '' ? 'the row has no kind' : `there is no kind "${given.kind}"`,
+        given.kind === undefined ? 'the row has no kind' : `there is no kind "${given.kind}"`,
         `Write one of ${Object.keys(specFields).join(', ')}.`,
       );
     const name = given.name ?? given.id;
     if (name === undefined) return this.#refuse(line, 'the row has no name', 'Write one, or delete the row.');
-    const foreign = Object.keys(spec).find((field) => !(field in fields));
+    const foreign = Object.keys(spec).find((field) => !(field in fields) && field !== documentFields[kind]);
     if (foreign !== undefined)
       this.#refuse(
         line,
         `a ${kind} has no ${foreign}`,
-        `Empty the cell; a ${kind} has ${Object.keys(fields).join(', ')}.`,
+        `Empty the cell; a ${kind} has ${Object.keys(fields)
+          .concat(documentFields[kind] ?? [])
+          .join(', ')}.`,
       );
     const id = given.id ?? this.#idFrom(kind, name);
-    if (!fits(kind)(id))
+    if (!isIdOf(kind, id))
       this.#refuse(
         line,
         `"${id}" cannot be the id of a ${kind}`,
@@ -175,20 +177,29 @@ class Table {
     }
     const saysKind = this.#header.meanings.some((meaning) => meaning?.what === 'kind');
     this.#sum = sumName.test(name) && !saysKind ? { line, name } : null;
-    this.#wanted.push({ kind, id, name, tags, spec, entity: null, line });
+    this.#wanted.push({
+      kind,
+      id,
+      name,
+      tags,
+      spec,
+      entity: null,
+      line,
+      isIdMade: given.id === undefined || undefined,
+    });
   }
 
   #idFrom(kind: string, name: string): string {
-    const lengthMax = idLengthMax(kind);
-    const id = madeFrom(name, lengthMax, fits(kind));
+    const id = idFromName(kind, name);
     if (kind === 'router' && id !== name)
       this.#changed.push({ kind, name, why: `its id is ${id}: start it with that one` });
-    else if (id !== name && isCutOff(name, lengthMax))
+    else if (id !== name && isCutOff(name, idLengthMax(kind)))
       this.#changed.push({ kind, name, why: `its id is cut off: ${id}` });
     return id;
   }
 
   #value(field: string, text: string, line: number): unknown {
+    if (Object.values(documentFields).includes(field)) return this.#json(field, text, line);
     const type = typeOfField(field);
     if (type === 'texts') return text.split(/[\s,;|]+/).filter((each) => each !== '');
     // Thousands and decimals are written with opposite signs in different countries.
@@ -204,6 +215,19 @@ class Table {
     const value = digit ? text === '1' : specValue(field, text);
     const wants = type === 'boolean' ? 'yes or no' : type === 'number' ? 'a whole number' : null;
     if (wants !== null && typeof value !== type) this.#refuse(line, `${field} is "${text}"`, `Write ${wants}.`);
+    return value;
+  }
+
+  #json(field: string, text: string, line: number): unknown {
+    let value: unknown;
+    try {
+      value = JSON.parse(text);
+    } catch {
+      this.#refuse(line, `${field} is not valid JSON`, 'Write it as in {"listen": 8080}.');
+    }
+    const { key } = repeatedJsonKey(text) ?? {};
+    if (key !== undefined)
+      this.#refuse(line, `${field} has the key ${JSON.stringify(key)} twice`, 'Remove one of them.');
     return value;
   }
 
@@ -256,9 +280,7 @@ const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
 /** Usual names of a spreadsheet's row of totals. A router may have such a name, too. */
 const sumName = /^(grand |sub)?(totals?|sum|summe|gesamt):?$/i;
 
-const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);
-
-const fits =
-  (kind: string) =>
-  (id: string): boolean =>
-    kind === 'router' ? identifierPattern.test(id) : entityIdSchema.safeParse(id).success;
+function kindCalled(cell: string | undefined): string | undefined {
+  return kindsInLowerCase.get(cell?.trim().toLowerCase() ?? '');
+}
+const kindsInLowerCase = new Map(Object.keys(specFields).map((kind) => [kind.toLowerCase(), kind]));

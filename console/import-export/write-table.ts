@@ -3,7 +3,9 @@
  * the table again.
  */
 import type { Entity } from '../../messaging/schemas/model.js';
+import { toJson } from '../presentation/serialize.js';
 import { textCell, writeRow } from './csv.js';
+import { titleOfField } from './table-header.js';
 
 export interface Table {
   readonly header: string;
@@ -20,7 +22,7 @@ export function tableOf(entities: readonly Entity[]): Table {
   }
   const sorted = [...tagKeys].sort();
   return {
-    header: `\ufeff${writeRow(['kind', 'id', 'name', ...fields, ...sorted.map((key) => `tags.${key}`)])}`,
+    header: `\ufeff${writeRow(['kind', 'id', 'name', ...[...fields].map(titleOfField), ...sorted.map((key) => `tags.${key}`)])}`,
     row: ({ kind, id, name, spec, tags }) =>
       writeRow([
         kind,
@@ -38,5 +40,5 @@ function valueCell(value: unknown): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value === 'number') return String(value);
   if (Array.isArray(value)) return value.length === 0 ? '' : textCell(value.join(' '));
-  return textCell(typeof value === 'string' ? value : JSON.stringify(value));
+  return textCell(typeof value === 'string' ? value : toJson(value));
 }

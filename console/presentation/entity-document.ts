@@ -3,7 +3,9 @@
  */
 
 import * as z from 'zod';
+import { canonicalJson } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { isJsonMap } from '../../messaging/kinds/document.js';
 import {
   type Entity,
   type EntityPatch,
@@ -12,7 +14,7 @@ import {
   entityNameSchema,
 } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
-import { yamlDocuments, yamlError } from '../typed-yaml.js';
+import { type YamlDocument, yamlDocuments, yamlError } from '../typed-yaml.js';
 import { toYaml } from './serialize.js';
 import { asNumber, asText, specValues } from './spec-values.js';
 
@@ -47,15 +49,18 @@ function documentsIn(source: string, where: string): readonly EntityDocument[] {
   for (const { value, lineOf } of yamlDocuments(source, { hasRoles: true })) {
     // A document is empty after a last `---`, for example.
     if (value === null) continue;
-    const result = documentSchema.safeParse(value, plainWords);
-    if (!result.success) {
-      const line = lineOf(result.error.issues[0]?.path.map(String));
-      throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}`);
-    }
-    parsed.push({ ...typedFields(result.data), line: lineOf() });
+    parsed.push(readDocument({ value, lineOf }, where));
   }
   if (parsed.length === 0) throw invalid(`${where} is empty`);
   return parsed;
+}
+
+/** @throws QuorateError `invalid-config` with `where`, the line and the problem. */
+export function readDocument({ value, lineOf }: YamlDocument, where: string): EntityDocument {
+  const result = documentSchema.safeParse(value, plainWords);
+  if (result.success) return Object.assign(typedFields(result.data), { line: lineOf() });
+  const line = lineOf(result.error.issues[0]?.path.map(String));
+  throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}`);
 }
 
 function typedFields({ tags, spec, ...rest }: z.infer<typeof documentSchema>): EntityDocument {
@@ -126,7 +131,25 @@ export function fieldChanges(
     ...keyed('tags', before.tags, document.tags ?? {}),
     ...keyed('spec', before.spec, document.spec ?? {}),
   ];
-  return all.filter((each) => JSON.stringify(each.before) !== JSON.stringify(each.after));
+  return all.filter(differs);
+}
+
+function differs({ before, after }: FieldChange): boolean {
+  return (before === undefined) !== (after === undefined) || canonicalJson(before) !== canonicalJson(after);
+}
+
+/** For reading: a change within nested data is given by its path, such as `spec.data.targets.0.port`. */
+export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[] {
+  return changes.flatMap((change) => {
+    const { field, before, after } = change;
+    const isSameList = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
+    if (!(isJsonMap(before) && isJsonMap(after)) && !(isSameList && before.some(isJsonMap))) return [change];
+    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+    const keys = [...new Set([...was.keys(), ...is.keys()])];
+    return inDetail(
+      keys.map((key) => ({ field: `${field}.${key}`, before: was.get(key), after: is.get(key) })).filter(differs),
+    );
+  });
 }
 
 function keyed(

@@ -1,4 +1,6 @@
 /** An export file can be read back, and a truncated or changed one is noticed. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import {
@@ -8,8 +10,11 @@ import {
   readExport,
   writeExport,
 } from '../../../console/import-export/export-file.js';
+import { linesOfFile, linesOfText } from '../../../console/import-export/export-stream.js';
+import { streamSource } from '../../../console/import-export/read-source.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const entity = (kind: string, id: string, given: Partial<Entity> = {}): Entity => ({
   kind,
@@ -48,6 +53,12 @@ const awkward = [
 const entities = [
   ...awkward.map((name, at) => entity('service', `s${at}`, { name, tags: { note: name }, version: at + 1 })),
   ...Array.from({ length: 1_200 }, (_, at) => entity('identity', `i${at}`)),
+  entity('config', 'nested', {
+    spec: {
+      type: 't',
+      data: { numbers: [1e-7, 0.1 + 0.2, 2 ** 53 - 1], texts: ['1.0', '1e5', ...awkward], '<<': { a: null } },
+    },
+  }),
   entity('identity', 'lines', { tags: { text: 'one\n--- two\n---\nthree: 3' } }),
 ];
 const head = {
@@ -71,6 +82,14 @@ for (const syntax of ['json', 'yaml'] as const) {
     t.is(back.head.counts['service'], awkward.length);
   });
 
+  test(`${syntax}: it is read entity by entity too, and a changed one is refused`, (t) => {
+    const streamed = (lines: string) => streamSource(linesOfText(lines), 'f');
+    const back = [...(streamed(text.replaceAll('\n', '\r\n'))?.wanted ?? [])].map((each) => each.entity);
+    t.deepEqual(back, [...made.entities]);
+    t.throws(() => streamed(text.replace('ünïcode', 'unicode')), { message: /do not match its checksum/ });
+    t.is(streamed(text.replace(/i77\b/, 'i78')), null, 'entities out of order are left to the other reader');
+  });
+
   test(`${syntax}: an empty model is a file too`, (t) => {
     const empty = [...writeExport(makeExport(head, []), syntax)].join('');
     t.deepEqual(readExport(parseFile(empty, 'f'), 'f').entities, []);
@@ -88,6 +107,21 @@ for (const syntax of ['json', 'yaml'] as const) {
     );
   });
 }
+
+test('a key that JSON has twice is refused with its line, also in an export', (t) => {
+  const text = [...writeExport(made, 'json')].join('').replace('"id":"i0",', '"id":"i0","name":"other",');
+  t.is(streamSource(linesOfText(text), 'f'), null);
+  t.throws(() => parseFile(text, 'f'), { message: /^f:\d\d: the key "name" is given twice$/ });
+  t.throws(() => parseFile('{"a":{"b":1,\n"\\u0062" :2}}', 'f'), { message: 'f:2: the key "b" is given twice' });
+  t.notThrows(() => parseFile('{"a":{"a":"\\"a\\":{"},"b":[{"a":1},{"a":2}],"c":"a"}', 'f'));
+});
+
+test('a file is read in lines, wherever its pieces end', (t) => {
+  const file = path.join(temporaryDirectory('lines'), 'file');
+  const lines = Array.from({ length: 9_000 }, (_, at) => '東'.repeat(at % 97));
+  writeFileSync(file, lines.join('\n'));
+  t.deepEqual([...linesOfFile(file)], lines);
+});
 
 test('the JSON of an export is one document for any reader of JSON, the YAML a stream of documents', (t) => {
   const json: unknown = JSON.parse([...writeExport(made, 'json')].join(''));

@@ -4,16 +4,22 @@
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
+import { entityRules } from '../../../console/import-export/entity-rules.js';
 import { parseFile } from '../../../console/import-export/export-file.js';
 import { isOpenZiti, readOpenZiti } from '../../../console/import-export/openziti.js';
-import { planImport, type Source } from '../../../console/import-export/plan.js';
+import { phasesOf, planImport } from '../../../console/import-export/plan.js';
+import { type Source, withoutConfigs } from '../../../console/import-export/source.js';
 import { QuorateError } from '../../../messaging/errors.js';
+import { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';
+import { softwareVersion } from '../../../messaging/version.js';
 import { prepareCreate } from '../../../node/model/index.js';
+import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
 import { Model, stamp } from '../../core/model/support.js';
 import { openZitiFile } from './openziti-fixture.js';
 
-const read = (file: unknown): Source => readOpenZiti([file], 'the file');
+const checker = new SchemaChecker();
+const read = (file: unknown): Source => readOpenZiti([file], 'the file', checker);
 const whole = read(openZitiFile);
 const taken = (source: Source, name: string) => source.wanted.find((each) => each.name === name);
 const why = (remarks: readonly { readonly name: string; readonly why: string }[], name: string) =>
@@ -25,7 +31,7 @@ const why = (remarks: readonly { readonly name: string; readonly why: string }[]
 test('identities, edge routers, services and service policies are taken, each with what the model holds of it', (t) => {
   t.deepEqual(
     Object.fromEntries([...Map.groupBy(whole.wanted, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length])),
-    { router: 3, service: 3, identity: 4, policy: 3 },
+    { configType: 2, config: 1, router: 3, service: 3, identity: 4, policy: 3 },
   );
   t.deepEqual(taken(whole, 'edge-south')?.spec, { roleAttributes: ['south', 'public'], noTraversal: true });
   t.deepEqual(taken(whole, 'edge-south')?.tags, { rack: 'r1' });
@@ -34,6 +40,7 @@ test('identities, edge routers, services and service policies are taken, each wi
     roleAttributes: ['control'],
     encryptionRequired: true,
     terminatorStrategy: 'weighted',
+    configs: ['scada-host'],
   });
   t.like(taken(whole, 'olga')?.spec, { type: 'user', externalId: 'olga@plant.example' });
   t.deepEqual(taken(whole, 'pump 7')?.tags, { site: 'hall 3', floor: '2' });
@@ -59,12 +66,9 @@ test('an entity without a counterpart is left out, with the reason', (t) => {
       ['external JWT signer', 'login'],
       ['auth policy', 'with a second factor'],
       ['posture check', 'patched'],
-      ['config', 'scada-host'],
-      ['config type', 'host.v9'],
     ],
   );
   t.true(whole.leftOut.every((each) => each.why !== ''));
-  t.regex(why(whole.changed, 'scada'), /without its configs/);
   t.regex(why(whole.changed, 'camera'), /sticky-2 is not known here/);
   t.regex(why(whole.changed, 'olga'), /administrator/);
   t.regex(why(whole.changed, 'edge-north'), /tunneler/);
@@ -106,17 +110,42 @@ test('the routers of a policy: roles are taken over where they mean the same, el
   t.regex(why(closed.changed, 'pumps dial metrics'), /selects no router, and so allows nothing/);
 });
 
-test('imported entities satisfy the rules of the model, in the order of the plan, and a second import changes nothing', (t) => {
-  const model = new Model();
-  const plan = planImport(whole, []);
-  t.is(plan.create.length, whole.wanted.length);
-  const held = plan.create.map(({ kind, id, name, tags, spec }) => {
-    const outcome = model.apply(prepareCreate(entityDraftSchema.parse({ kind, id, name, tags, spec }), stamp()));
-    if (outcome.type !== 'changed') throw new Error(`${name}: ${JSON.stringify(outcome)}`);
-    return outcome.change.entity;
+test('imported entities satisfy the rules of the model, in the order of the plan, and a second import changes nothing', async (t) => {
+  const [model, checks] = [new Model(), new SchemaChecks()];
+  const rules = await entityRules({ version: softwareVersion }, ['config']);
+  const plan = () => planImport(whole, (kind) => [model.store.list(kind, { limit: 100 })], rules, 'the file');
+  const first = await plan();
+  for (const wanted of phasesOf(first).flatMap((phase) => [...phase])) {
+    const command = prepareCreate(entityDraftSchema.parse(wanted), stamp());
+    t.is(model.apply(await checks.checked(model.store, command)).type, 'changed', wanted.name);
+  }
+  t.deepEqual(model.store.countsByKind(), first.create);
+  t.like(await plan(), { there: first.create, leftOut: whole.leftOut });
+});
+
+test('configs come with their types, and one that the controllers would refuse is left out alone', (t) => {
+  t.deepEqual(taken(whole, 'scada-host')?.spec, { type: 'host.v1', data: { address: 'localhost', port: 502 } });
+  t.regex(why(whole.changed, 'host.v1'), /accepts any data, because the file does not hold its schema/);
+  const source = read({
+    configTypes: [
+      { name: 'strict', schema: { required: ['port'] } },
+      { name: 'odd', schema: { pattern: '(?!x)' } },
+    ],
+    configs: [
+      { name: 'fits', configType: '@strict', data: { port: 1 } },
+      { name: 'misfit', configType: '@strict', data: {} },
+      { name: 'my odd one', configType: '@odd', data: {} },
+    ],
+    services: [{ name: 'web', configs: ['@fits', '@misfit', '@my odd one'] }],
   });
-  const again = planImport(whole, held);
-  t.deepEqual([again.create.length, again.there.length], [0, whole.wanted.length]);
+  t.deepEqual(taken(source, 'web')?.spec['configs'], ['fits', taken(source, 'my odd one')?.id]);
+  t.is(why(source.leftOut, 'misfit'), 'data.port: is missing');
+  t.regex(why(source.changed, 'web'), /without the config misfit/);
+  t.regex(why(source.changed, 'odd'), /accepts any data, because of schema: the pattern/);
+  t.deepEqual(
+    [...withoutConfigs(source).wanted].map(({ spec }) => spec),
+    [{ roleAttributes: [] }],
+  );
 });
 
 test('JSON and YAML say the same; a list that does not have its form is refused with its place', (t) => {

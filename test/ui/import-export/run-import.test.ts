@@ -17,25 +17,31 @@ function clusterThatLoses(lost: number, others: 'answered' | 'lost') {
   const request = async (_verb: string, { entity }: { entity: Entity }, options: { requestId: string }) => {
     if (entity.id === 'a') asked.push(options.requestId);
     const isLost = entity.id === 'a' ? asked.length <= lost : others === 'lost';
-    if (!isLost) return { existed: false };
+    if (!isLost) return { existed: false, position };
     // A request gives up long after others were answered.
     await new Promise((resolve) => setImmediate(resolve));
     throw new QuorateError('timeout');
   };
   return { asked, client: { request } as unknown as ApiClient };
 }
-const options = { signal: new AbortController().signal, onProgress: () => undefined };
+const options = { signal: new AbortController().signal, onProgress: () => undefined, total: 3 };
+const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 7 } as const;
 
 test('an entity without an answer is sent again under the same id while others are answered', async (t) => {
   const { asked, client } = clusterThatLoses(1, 'answered');
-  t.deepEqual(await runImport(wanted, { ...options, client }), { imported: 3, existed: 0, refused: [] });
+  t.deepEqual(await runImport([wanted], { ...options, client }), {
+    imported: 3,
+    existed: 0,
+    refused: [],
+    written: position,
+  });
   t.is(asked.length, 2);
   t.is(new Set(asked).size, 1);
 });
 
 test('an import stops when nothing is answered, and says how to continue', async (t) => {
   const { client } = clusterThatLoses(9, 'lost');
-  const error = await t.throwsAsync(runImport(wanted, { ...options, client }), { instanceOf: QuorateError });
+  const error = await t.throwsAsync(runImport([wanted], { ...options, client }), { instanceOf: QuorateError });
   t.regex(error.message, /stopped after 0 of 3 entities/);
   t.regex(error.remedy, /same import again: it continues where it stopped/);
 });
@@ -44,9 +50,9 @@ test('the changes of an import count as one command, so that they are undone tog
   const ids: string[] = [];
   const request = async (_verb: string, _params: unknown, { requestId }: { requestId: string }) => {
     ids.push(requestId);
-    return { existed: false };
+    return { existed: false, position };
   };
-  await runImport(wanted, { ...options, client: { request } as unknown as ApiClient });
+  await runImport([wanted], { ...options, client: { request } as unknown as ApiClient });
   t.is(new Set(ids).size, 3);
   t.is(new Set(ids.map((requestId) => commandIdOf({ requestId }))).size, 1);
 });

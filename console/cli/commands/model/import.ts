@@ -1,24 +1,26 @@
 /** `quorate import FILE`: imports an export of Quorate or OpenZiti into the model. */
+import { statSync } from 'node:fs';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { featureGates } from '../../../../messaging/feature-gates.js';
-import { formatPosition } from '../../../../messaging/position.js';
+import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { entityRules } from '../../../import-export/entity-rules.js';
+import { closedGate, entityRules } from '../../../import-export/entity-rules.js';
+import { linesOfFile, linesOfText } from '../../../import-export/export-stream.js';
 import {
-  countByKind,
+  entitiesByKind,
   type ImportPlan,
-  isSame,
+  missingAfter,
+  phasesOf,
   planImport,
-  type Remark,
-  type Source,
+  type ReadKind,
 } from '../../../import-export/plan.js';
-import { keyOf, readModel, type WholeModel } from '../../../import-export/read-model.js';
-import { readSource } from '../../../import-export/read-source.js';
+import { later, pagesOf } from '../../../import-export/read-model.js';
+import { readSource, streamSource } from '../../../import-export/read-source.js';
 import { type ImportOutcome, runImport } from '../../../import-export/run-import.js';
-import { refusalsOf, validateSource } from '../../../import-export/validate.js';
+import { type Remark, type AnySource as Source, withoutConfigs } from '../../../import-export/source.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
@@ -26,14 +28,15 @@ import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { kinds } from './model.js';
 
 export const importCommand = defineCommand({
   path: ['import'],
-  summary: 'Import entities from an export of Quorate or OpenZiti, or from a spreadsheet (CSV)',
+  summary: 'Import entities from an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
   description:
-    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it takes identities, edge routers, services and policies. From a table (CSV), it takes the columns that its header names; --dry-run shows how each was understood. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
+    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it takes identities, edge routers, services, policies, configs and config types. From a table (CSV), it takes the columns that its header names; --dry-run shows how each was understood. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
   changes: always,
   args: {
     file: argument({
@@ -59,6 +62,7 @@ export const importCommand = defineCommand({
       'NAME',
       'Needed with --yes for an export of OpenZiti that has posture checks, which the policies lose: without-posture-checks',
     ),
+    ...waitSettings,
     ...clientSettings,
   },
   examples: [
@@ -72,42 +76,70 @@ export const importCommand = defineCommand({
   ],
   async run(context, given) {
     const where = nameOfGiven(given.file);
-    const remedy = 'Correct the path; - reads standard input.';
-    const source = readSource(await readGiven(given.file, { code: 'import-invalid', remedy }), where, given.kind);
-    return withSession(context, given, async ({ client }) => {
+    const file = await readFile(given.file, given.kind);
+    return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
-      const held = await readHeld(out, client, signal);
-      validateSource(source, held.entities, entityRules(held.status), where);
-      const plan = planImport(source, held.entities);
-      const refused = refusalsOf(plan, held.entities);
-      const widensAccess = source.mayWidenAccess === true && plan.create.some(({ kind }) => kind === 'policy');
-      const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', refused)];
-      const missing = gateMissing(source, held.status);
+      const leader = await client.request('status.get', {}, { node: 'leader', signal });
+      const source = file.mayLoseConfigs && !leader.gates.includes('typed-config') ? withoutConfigs(file) : file;
+      const rules = await entityRules(leader, entitiesByKind(source).keys());
+      const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
+      const widensAccess = source.mayWidenAccess === true && 'policy' in plan.create;
+      const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', plan.refused)];
+      const missing =
+        (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
+        (plan.usesConfigs ? closedGate('typed-config', leader) : null);
       if (given.dryRun) {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
         else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
         if (missing !== null) throw missing;
-        if (refused.length === 0) return 0;
-        throw new QuorateError(
-          'import-incomplete',
-          `${plural(refused.length, 'entity')} of the file would be refused`,
-          {
-            remedy: 'Rename or delete the entities of the model that are in the way of those that are left out.',
-            details: { refused: refused.slice(0, 100) },
-          },
-        );
+        if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
+        return 0;
       }
       if (missing !== null) throw missing;
+      await prepareWait(client, given);
       out.note(lines.join('\n'));
-      if (plan.create.length > 0) await confirmImport(context, given, { count: plan.create.length, widensAccess });
+      const count = sumOf(plan.create);
+      if (count > 0 && !given.yes) await refuseReadOnly(connection, given);
+      if (count > 0) await confirmImport(context, given, { count, widensAccess });
       const outcome = await carryOut(context, client, plan);
       if (signal.aborted) return 1;
-      const after = await readHeld(out, client, signal);
-      return report(context, source, plan, outcome, after);
+      await report(context, client, given, { source, plan, outcome });
+      return 0;
     });
   },
 });
+
+/** An export is read in pieces. Other files, and what comes through a pipe, are held as one text first. */
+async function readFile(file: string, kind: string | undefined): Promise<Source> {
+  const where = nameOfGiven(file);
+  const isFile = file !== '-' && isRegularFile(file);
+  const streamed = isFile && kind === undefined ? streamSource(linesOfFile(file), where) : null;
+  if (streamed !== null) return streamed;
+  const text = await readGiven(file, { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' });
+  return (
+    (isFile || kind !== undefined ? null : streamSource(linesOfText(text), where)) ?? readSource(text, where, kind)
+  );
+}
+
+function isRegularFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+function sumOf(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}
+
+function wouldBeRefused(refused: readonly Remark[]): QuorateError {
+  return new QuorateError('import-incomplete', `${plural(refused.length, 'entity')} of the file would be refused`, {
+    remedy: 'Rename or delete the entities of the model that are in the way of those that are left out.',
+    details: { refused: refused.slice(0, 100) },
+  });
+}
 
 /** The name to confirm if posture checks are lost, so that a script cannot confirm that unknowingly. */
 const withoutPostureChecks = 'without-posture-checks';
@@ -134,31 +166,30 @@ async function confirmImport(
   });
 }
 
-async function readHeld(out: Output, client: ApiClient, signal: AbortSignal): Promise<WholeModel> {
+/** Lets `work` read the model, with a line of progress. Returns the position of the newest page too. */
+async function reading<Result>(
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  leader: NodeStatus,
+  work: (read: ReadKind) => Promise<Result>,
+): Promise<{ readonly result: Result; readonly position: Position }> {
+  if (leader.position === null) throw new QuorateError('not-a-member');
   const progress = new ProgressLine(out, 'Reading the model');
+  const total = sumOf(leader.storage?.entities ?? {});
+  let [position, done] = [leader.position, 0];
   try {
-    return await readModel({ client, kinds, signal, onProgress: progress.show });
+    const result = await work(async function* (kind) {
+      for await (const page of pagesOf(client, kind, signal)) {
+        position = later(position, page.position);
+        done += page.entities.length;
+        progress.show(done, Math.max(total, done));
+        yield page.entities;
+      }
+    });
+    return { result, position };
   } finally {
     progress.end();
   }
-}
-
-/** An import can keep versions and times only if every member understands the command for it. */
-function gateMissing(source: Source, leader: NodeStatus): QuorateError | null {
-  if (source.wanted.every(({ entity }) => entity === null) || leader.gates.includes('model-import')) return null;
-  const { since } = featureGates['model-import'];
-  const older = leader.members
-    .filter(({ protocol }) => protocol.max < since)
-    .map(({ id, version }) => `${id} (${version})`);
-  return new QuorateError(
-    'gate-closed',
-    older.length === 0
-      ? 'the feature model-import is not enabled yet'
-      : `the feature model-import is not enabled: ${older.join(', ')} ${older.length === 1 ? 'does' : 'do'} not understand it`,
-    older.length === 0
-      ? { remedy: 'Wait a few seconds: the leader enables it when it has heard from all members.' }
-      : {},
-  );
 }
 
 type TimedOutcome = ImportOutcome & { readonly tookMs: number; readonly perSecond: number };
@@ -166,8 +197,9 @@ type TimedOutcome = ImportOutcome & { readonly tookMs: number; readonly perSecon
 async function carryOut({ out, signal }: CommandContext, client: ApiClient, plan: ImportPlan): Promise<TimedOutcome> {
   const progress = new ProgressLine(out, 'Importing');
   try {
-    const onProgress = (done: number): void => progress.show(done, plan.create.length);
-    const outcome = await runImport(plan.create, { client, signal, onProgress });
+    const total = sumOf(plan.create);
+    const onProgress = (done: number): void => progress.show(done, total);
+    const outcome = await runImport(phasesOf(plan), { client, signal, onProgress, total });
     return { ...outcome, tookMs: Math.round(progress.tookMs()), perSecond: progress.perSecond() };
   } finally {
     progress.end();
@@ -175,53 +207,42 @@ async function carryOut({ out, signal }: CommandContext, client: ApiClient, plan
 }
 
 /** Reports success only if every imported entity was read back from the model unchanged. */
-function report(
+async function report(
   context: CommandContext,
-  source: Source,
-  plan: ImportPlan,
-  outcome: TimedOutcome,
-  after: WholeModel,
-): 0 | 1 {
-  const { out } = context;
+  client: ApiClient,
+  given: WaitSettings,
+  { source, plan, outcome }: { readonly source: Source; readonly plan: ImportPlan; readonly outcome: TimedOutcome },
+): Promise<void> {
+  const { out, signal } = context;
   const { imported, existed, refused, tookMs, perSecond } = outcome;
-  const held = new Map(after.entities.map((entity) => [keyOf(entity), entity]));
-  const missing = [...plan.create, ...plan.there].filter((wanted) => {
-    const entity = held.get(keyOf(wanted));
-    return entity === undefined || !isSame(wanted, entity);
-  });
-  const verified = missing.length === 0;
-  if (out.json)
-    out.printJson({
-      ...planJson(source, plan),
-      imported,
-      existed,
-      refused,
-      verified,
-      position: after.position,
-      tookMs,
-    });
-  else {
-    const there = plan.there.length + existed;
+  const leader = await client.request('status.get', {}, { node: 'leader', signal });
+  const { result: missing, position } = await reading(context, client, leader, (read) => missingAfter(plan, read));
+  const verified = missing.count === 0;
+  if (!out.json) {
+    const there = sumOf(plan.there) + existed;
     out.print(
-      `${out.style(verified ? 'good' : 'bad', verified ? '✔' : '✖')} ${formatCount(imported)} imported${inTarget(context)}, ${formatCount(there)} already existed${plan.leftOut.length === 0 ? '' : `, ${formatCount(plan.leftOut.length)} left out`}; position ${formatPosition(after.position)}`,
+      `${out.style(verified ? 'good' : 'bad', verified ? '✔' : '✖')} ${formatCount(imported)} imported${inTarget(context)}, ${formatCount(there)} already existed${plan.leftOut.length === 0 ? '' : `, ${formatCount(plan.leftOut.length)} left out`}; position ${formatPosition(position)}`,
     );
     if (imported > 0) out.print(out.style('dim', `in ${formatDuration(tookMs)}, ${formatCount(perSecond)} a second`));
     for (const line of remarkLines(out, 'Refused', refused)) out.print(line);
   }
-  if (verified) return 0;
-  const [first] = missing;
+  const routers = verified ? await waitForRouters(context, client, given, outcome.written) : undefined;
+  const done = { imported, existed, refused, verified, position, tookMs, routers };
+  if (out.json) out.printJson(Object.assign(planJson(source, plan), done));
+  if (verified) return;
+  const [first] = missing.first;
   throw new QuorateError(
     'import-incomplete',
-    `${plural(missing.length, 'entity')} of the file ${missing.length === 1 ? 'is' : 'are'} not in the model, such as the ${first?.kind} ${first?.name}`,
-    { details: { missing: missing.slice(0, 100).map(({ kind, id }) => ({ kind, id })) } },
+    `${plural(missing.count, 'entity')} of the file ${missing.count === 1 ? 'is' : 'are'} not in the model, such as the ${first?.kind} ${first?.name}`,
+    { details: { missing: missing.first.map(({ kind, id }) => ({ kind, id })) } },
   );
 }
 
 function planJson(source: Source, plan: ImportPlan): Record<string, unknown> {
   return {
     source: source.title,
-    create: countByKind(plan.create),
-    there: countByKind(plan.there),
+    create: plan.create,
+    there: plan.there,
     leftOut: plan.leftOut,
     changed: source.changed,
     notes: source.notes,
@@ -229,12 +250,13 @@ function planJson(source: Source, plan: ImportPlan): Record<string, unknown> {
 }
 
 function planLines(out: Output, source: Source, plan: ImportPlan): readonly string[] {
-  const counted = (of: readonly { readonly kind: string }[]): string => countsInWords(countByKind(of)) || 'nothing';
+  const counted = (counts: Readonly<Record<string, number>>): string => countsInWords(counts) || 'nothing';
+  const leftOut = [...Map.groupBy(plan.leftOut, ({ kind }) => kind)].map(([kind, each]) => [kind, each.length]);
   return [
     `The file is ${clean(source.title)}.`,
     `  ${out.style('bold', 'new')}                ${counted(plan.create)}`,
     `  ${out.style('bold', 'already exist')}      ${counted(plan.there)}`,
-    `  ${out.style('bold', 'left out')}           ${counted(plan.leftOut)}`,
+    `  ${out.style('bold', 'left out')}           ${counted(Object.fromEntries(leftOut))}`,
     ...remarkLines(out, 'Left out', plan.leftOut),
     ...remarkLines(out, 'Imported with changes', source.changed),
     ...(source.notes.length === 0 ? [] : ['Notes', ...source.notes.map((note) => `  ${clean(note)}`)]),

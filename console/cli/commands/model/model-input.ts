@@ -1,5 +1,7 @@
 /** Reads entities from flags, or from a YAML or JSON file. */
 import * as z from 'zod';
+import { isJsonMap } from '../../../../messaging/kinds/document.js';
+import { documentFields } from '../../../../messaging/schemas/model.js';
 import { type EntityDocument, parseDocuments } from '../../../presentation/entity-document.js';
 import { specValue, typeOfField } from '../../../presentation/spec-values.js';
 import { parseYaml } from '../../../typed-yaml.js';
@@ -35,9 +37,28 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
     if (path.some((part) => part === '' || part === '__proto__'))
       throw usageError(`--set: "${key}" is not a path of keys`, 'Write it as key=value or outer.inner=value.');
     const [field = ''] = path;
-    putIn(spec, path, path.length === 1 ? parseField(field, value, each) : parseValue(value, each));
+    const isData = Object.values(documentFields).includes(field);
+    putIn(spec, path, path.length === 1 && !isData ? parseField(field, value, each) : parseValue(value, each, isData));
   }
   return spec;
+}
+
+/** Whether these `--set` name values within a config's data, and leave the rest of it as it is. */
+export function setsWithinData(given: readonly string[]): boolean {
+  const keys = given.map((each) => each.replace(/^spec\./, ''));
+  return keys.some((key) => key.startsWith('data.')) && !keys.some((key) => key.startsWith('data='));
+}
+
+/** Merges maps at every depth, and null removes a key, as in RFC 7386. A map whose keys are numbers changes the items of a list. */
+export function mergedData(held: unknown, patch: unknown): unknown {
+  if (!isJsonMap(patch)) return patch;
+  const isList = Array.isArray(held) && Object.keys(patch).every((key) => /^\d+$/.test(key));
+  const merged = new Map(isList || isJsonMap(held) ? Object.entries(held) : []);
+  for (const [key, value] of Object.entries(patch)) {
+    if (value === null) merged.delete(key);
+    else merged.set(key, mergedData(merged.get(key), value));
+  }
+  return isList ? [...merged.values()] : Object.fromEntries(merged);
 }
 
 function parseField(field: string, value: string, given: string): unknown {
@@ -57,10 +78,10 @@ function itemsOf(value: string): readonly string[] {
     .filter((item) => item !== '');
 }
 
-function parseValue(value: string, given: string): unknown {
+function parseValue(value: string, given: string, isData = false): unknown {
   if (value === '' || value.startsWith('#')) return value;
   try {
-    return parseYaml(value, { hasRoles: true });
+    return parseYaml(value, { hasRoles: true, isData });
   } catch {
     const remedy = value.trimStart().startsWith('[')
       ? 'Quote each item: --set \'key=["one", "two"]\'.'

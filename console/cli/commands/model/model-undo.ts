@@ -2,13 +2,16 @@
 import { QuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
+import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/schemas/changes.js';
 import { formatTime, plural } from '../../../presentation/format.js';
 import { changeText, countsText, fieldsOfStep, fieldText, undoPartsText } from '../../../presentation/past-changes.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
+import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 
 export const modelUndoCommand = defineCommand({
@@ -42,6 +45,7 @@ export const modelUndoCommand = defineCommand({
     dryRun: dryRunSetting(),
     yes: yesSetting,
     requestId: requestIdSetting,
+    ...waitSettings,
     ...clientSettings,
   },
   examples: [
@@ -49,8 +53,9 @@ export const modelUndoCommand = defineCommand({
     { comment: 'Preview the undo', line: 'quorate model undo r42@3 --dry-run' },
     { comment: 'Undo it, after a typed confirmation', line: 'quorate model undo r42@3' },
   ],
-  async run(context, { change, only, overwrite, dryRun, yes, requestId = newRequestId(), ...given }) {
-    return withSession(context, { ...given, requestId }, async ({ client }) => {
+  async run(context, { change, only, overwrite, dryRun, yes, ...given }) {
+    const { requestId = newRequestId() } = given;
+    return withSession(context, { ...given, requestId }, async ({ client, connection }) => {
       const { out, signal } = context;
       const ask = (through: number): Promise<UndoPlan> =>
         out.during(
@@ -67,21 +72,26 @@ export const modelUndoCommand = defineCommand({
       }
       out.note(planLines(context, plan).join('\n'));
       if (!plan.mayRun) throw refusal(plan);
+      await prepareWait(client, given);
+      if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
       if (plan.steps.length > 0)
         await confirm(out, { word: given.cluster, purpose: `undo it${inTarget(context)}`, yes, signal });
       const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
       const done = await out.during('Undoing', undoing);
-      if (out.json) out.printJson(done);
-      else if (done.counts.length === 0)
-        out.print('Nothing was changed: the entities already have their earlier values.');
-      else
-        out.print(
-          `${out.style('good', '✔')} ${countsText(done.counts)}${inTarget(context)}  ${out.style('dim', `position ${formatPosition(done.position)}; to take it back: quorate model undo ${formatPosition(done.position)}`)}`,
-        );
+      if (!out.json) out.print(outcomeLine(context, done));
+      const routers = await waitForRouters(context, client, given, done.counts.length === 0 ? null : done.position);
+      if (out.json) out.printJson({ counts: done.counts, position: done.position, routers });
       return 0;
     });
   },
 });
+
+function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'model.undo'>): string {
+  if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';
+  const { out } = context;
+  const at = formatPosition(position);
+  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: quorate model undo ${at}`)}`;
+}
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
 /** Entities that the preview lists. */

@@ -5,15 +5,17 @@ import { nthRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../presentation/entity-document.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven } from '../given-file.js';
+import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { editText } from './edit.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
-import { parseSets, parseTags, readDocuments } from './model-input.js';
+import { mergedData, parseSets, parseTags, readDocuments, setsWithinData } from './model-input.js';
 import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
 
 const optionalKind = argument({
@@ -51,7 +53,7 @@ const inputSettings = {
     repeatable: true,
     group: 'Options',
     describe:
-      'Field of the spec to set, such as disabled=true or roleAttributes=[a,b]; the value is YAML, and null removes the field',
+      'Field of the spec to set, such as disabled=true, roleAttributes=[a,b] or data.listen=8443; the value is YAML, and null removes the field',
     schema: repeated(anyText),
   }),
   file: setting({
@@ -83,6 +85,7 @@ export const modelCreateCommand = defineCommand({
       schema: text(entityIdSchema).optional(),
     }),
     requestId: requestIdSetting,
+    ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
   },
@@ -107,15 +110,11 @@ export const modelCreateCommand = defineCommand({
         const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
+      const report = await reporter(context, client, given, drafts.length);
       for (const draft of drafts) {
         context.signal.throwIfAborted();
         const created = client.request('model.create', draft);
-        report(
-          context,
-          'created',
-          await context.out.during(`Creating ${draft.kind} ${draft.name}`, created),
-          drafts.length,
-        );
+        await report('created', await context.out.during(`Creating ${draft.kind} ${draft.name}`, created));
       }
     });
   },
@@ -140,6 +139,7 @@ export const modelUpdateCommand = defineCommand({
     ...inputSettings,
     version: versionSetting,
     requestId: requestIdSetting,
+    ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
   },
@@ -163,20 +163,19 @@ export const modelUpdateCommand = defineCommand({
         const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
-      for (const [place, { kind, ref, version, patch: wanted }] of updates.entries()) {
+      const report = await reporter(context, client, given, updates.length);
+      const isWithinData = setsWithinData(given.sets);
+      for (const [place, { kind, ref, version: asked, patch: wanted }] of updates.entries()) {
         context.signal.throwIfAborted();
         const requestId = given.requestId && nthRequestId(given.requestId, place + 1);
         const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
         const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
-        report(
-          context,
-          'updated',
-          await context.out.during(
-            `Updating ${kind} ${entity.name}`,
-            client.request('model.update', { kind, id: entity.id, version, patch }),
-          ),
-          documents.length,
-        );
+        // A patch replaces the data as a whole, so the rest of it must still be what was read.
+        const version = asked ?? (isWithinData ? entity.version : undefined);
+        if (isWithinData && patch.spec !== undefined)
+          patch.spec['data'] = mergedData(entity.spec['data'], patch.spec['data']);
+        const updated = client.request('model.update', { kind, id: entity.id, version, patch });
+        await report('updated', await context.out.during(`Updating ${kind} ${entity.name}`, updated));
       }
     });
   },
@@ -189,11 +188,12 @@ export const modelEditCommand = defineCommand({
     'Opens it in $VISUAL or $EDITOR. If somebody else changes the entity in the meantime, nothing is overwritten.',
   changes: always,
   args: { kind: kindArgument, ref: refArgument },
-  settings: { requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
+  settings: { requestId: requestIdSetting, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
+      const report = await reporter(context, client, given, 1);
       const before = entityYaml(entity);
       const after = await editText(before, `${given.kind}-${entity.id}.yaml`, context.env);
       if (after === before) {
@@ -203,12 +203,8 @@ export const modelEditCommand = defineCommand({
       const [document] = parseDocuments(after, 'what you wrote');
       if (document === undefined) return;
       const patch = patchOf(entity, document);
-      report(
-        context,
-        'updated',
-        await client.request('model.update', { kind: entity.kind, id: entity.id, version: entity.version, patch }),
-        1,
-      );
+      const { kind, id, version } = entity;
+      await report('updated', await client.request('model.update', { kind, id, version, patch }));
     });
   },
 });
@@ -222,6 +218,7 @@ export const modelDeleteCommand = defineCommand({
     yes: yesSetting,
     version: versionSetting,
     requestId: requestIdSetting,
+    ...waitSettings,
     ...clientSettings,
   },
   examples: [
@@ -232,12 +229,14 @@ export const modelDeleteCommand = defineCommand({
     },
   ],
   async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
+    return withSession(context, given, async ({ client, connection }) => {
       const { kind, ref, requestId } = given;
       const { entity } = await context.out.during(
         'Asking the leader',
         entityToChange(client, kind, ref, { requestId }),
       );
+      const report = await reporter(context, client, given, 1);
+      if (!given.yes) await refuseReadOnly(connection, given);
       await confirm(context.out, {
         word: entity.name,
         purpose: `delete this ${given.kind}${inTarget(context)}`,
@@ -246,15 +245,8 @@ export const modelDeleteCommand = defineCommand({
       });
       // Delete only the version that the operator confirmed, not a newer one.
       const version = given.version ?? (given.yes ? undefined : entity.version);
-      report(
-        context,
-        'deleted',
-        await context.out.during(
-          'Deleting',
-          client.request('model.delete', { kind: given.kind, id: entity.id, version }),
-        ),
-        1,
-      );
+      const deleted = client.request('model.delete', { kind, id: entity.id, version });
+      await report('deleted', await context.out.during('Deleting', deleted));
     });
   },
 });
@@ -330,12 +322,22 @@ function withoutNulls(tags: Readonly<Record<string, string | null>>): Record<str
   return Object.fromEntries(Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value]])));
 }
 
-function report(context: CommandContext, verb: string, { entity, position }: Written, documents: number): void {
+/** Call this before the first write. The function prints the outcome of each write, and after the last one waits for the routers. */
+async function reporter(
+  context: CommandContext,
+  client: ApiClient,
+  given: WaitSettings,
+  writes: number,
+): Promise<(verb: string, written: Written) => Promise<void>> {
   const { out } = context;
-  if (out.json && documents === 1) out.printJson({ entity, position });
-  else if (out.json) out.printJsonLine({ entity, position });
-  else
-    out.print(
-      `${entity.kind} ${entity.name} ${verb}${inTarget(context)}  ${out.style('dim', `id ${entity.id}, version ${entity.version}, position ${formatPosition(position)}`)}`,
-    );
+  await prepareWait(client, given);
+  let reported = 0;
+  return async (verb, { entity, position }) => {
+    reported += 1;
+    const details = `id ${entity.id}, version ${entity.version}, position ${formatPosition(position)}`;
+    if (!out.json) out.print(`${entity.kind} ${entity.name} ${verb}${inTarget(context)}  ${out.style('dim', details)}`);
+    const routers = reported === writes ? await waitForRouters(context, client, given, position) : undefined;
+    if (out.json && writes === 1) out.printJson({ entity, position, routers });
+    else if (out.json) out.printJsonLine({ entity, position, routers });
+  };
 }

@@ -11,14 +11,15 @@ import {
 } from '../../../../messaging/schemas/model.js';
 import { entityYaml } from '../../../presentation/entity-document.js';
 import { byText, formatCount, formatTime } from '../../../presentation/format.js';
+import { labelOf, parseSelector, type Selector } from '../../../presentation/selector.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { anyText, integer, onOff } from '../../config/setting.js';
+import { anyText, integer, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { didYouMean } from '../../output/suggest.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { readCluster } from '../cluster/cluster-view.js';
-import { argument, defineCommand, defineGroup } from '../command.js';
+import { argument, defineCommand, defineGroup, usageError } from '../command.js';
 import { withSession } from '../session.js';
 
 export type Written = ApiResult<'model.create'>;
@@ -84,6 +85,24 @@ export const modelListCommand = defineCommand({
       describe: 'Only entities whose name or id contains this text',
       schema: anyText.optional(),
     }),
+    selector: setting({
+      flag: 'selector',
+      alias: 'l',
+      placeholder: 'SELECTOR',
+      repeatable: true,
+      group: 'Options',
+      describe: "Only entities with these tags, role attributes or fields, such as site=berlin,tier!=db or '#edge'",
+      schema: repeated(anyText),
+    }),
+    tagColumns: setting({
+      flag: 'tag-columns',
+      alias: 'L',
+      placeholder: 'KEYS',
+      repeatable: true,
+      group: 'Options',
+      describe: 'Show these tags or fields as columns, such as site,spec.cost',
+      schema: repeated(anyText),
+    }),
     limit: setting({
       flag: 'limit',
       placeholder: 'N',
@@ -99,27 +118,32 @@ export const modelListCommand = defineCommand({
   examples: [
     { comment: 'How many of each kind', line: 'quorate model list' },
     { comment: 'The services', line: 'quorate model list service' },
+    { comment: 'The routers of one site, with their racks', line: 'quorate model list router -l site=berlin -L rack' },
     {
       comment: 'How each chooses its terminators',
       line: "quorate model list service --json | jq '.entities[] | {name, strategy: .spec.terminatorStrategy}'",
     },
   ],
   async run(context, given) {
+    const selects = given.selector.length === 0 ? () => true : parseSelector(given.selector.join(','));
+    const labels = given.tagColumns.flatMap((keys) => keys.split(',')).filter((key) => key !== '');
+    if (given.kind === undefined && given.selector.length + labels.length > 0)
+      throw usageError('-l and -L need a kind', 'Name it: quorate model list router -l site=berlin');
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const { kind } = given;
       if (kind === undefined)
         return printList(context, given, () => countedKinds(out, client, given.cluster), 'Asking the controllers');
       return printList(context, given, async () => {
-        const { entities, position } = await listAll(client, { ...given, kind });
+        const { entities, position } = await listAll(client, { ...given, kind }, selects);
         if (entities.length === 0 && !isKnownKind(kind))
           throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, { remedy: didYouMean(kind, kinds) });
         const json = { entities, position };
-        const none = `There is no ${kind}${given.filter === undefined ? '' : ` that holds "${given.filter}"`}.`;
+        const none = `There is no ${kind}${given.filter === undefined ? '' : ` that holds "${given.filter}"`}${given.selector.length === 0 ? '' : ` with ${given.selector.join(',')}`}.`;
         if (entities.length === 0) return { json, lines: [], notes: [none] };
         // A table of a million rows takes long to format, so it is made only if it is shown.
         const sorted = out.json ? [] : entities.toSorted((a, b) => byText(a.name, b.name));
-        return { json, lines: tableLines(out, sorted, columns(out)) };
+        return { json, lines: tableLines(out, sorted, columns(out, labels)) };
       });
     });
   },
@@ -148,25 +172,28 @@ async function listAll(
     readonly filter: string | undefined;
     readonly limit: number | undefined;
     readonly stale: boolean;
+    readonly selector: readonly string[];
   },
+  selects: Selector,
 ): Promise<{ entities: readonly Entity[]; position: Written['position'] }> {
   const entities: Entity[] = [];
   const wanted = given.limit ?? Number.POSITIVE_INFINITY;
-  for (;;) {
+  for (let after: string | undefined; ; ) {
     const page = await client.request('model.list', {
       kind: given.kind,
       filter: given.filter,
       stale: given.stale,
-      after: entities.at(-1)?.id,
-      limit: Math.min(500, wanted - entities.length),
+      after,
+      limit: given.selector.length > 0 ? 500 : Math.min(500, wanted - entities.length),
     });
-    entities.push(...page.entities);
+    after = page.entities.at(-1)?.id;
+    entities.push(...page.entities.filter(selects).slice(0, wanted - entities.length));
     if (!page.more || page.entities.length === 0 || entities.length >= wanted)
       return { entities, position: page.position };
   }
 }
 
-function columns(out: Output): readonly Column<Entity>[] {
+function columns(out: Output, labels: readonly string[]): readonly Column<Entity>[] {
   const inline = (value: Readonly<Record<string, unknown>>): string =>
     Object.entries(value)
       .map(([key, each]) => `${key}=${typeof each === 'string' ? each : JSON.stringify(each)}`)
@@ -178,6 +205,7 @@ function columns(out: Output): readonly Column<Entity>[] {
     { title: 'UPDATED', value: (row) => formatTime(row.updatedAt), dropOrder: 4 },
     { title: 'TAGS', value: (row) => inline(row.tags), widthMin: 6, dropOrder: 5 },
     { title: 'SPEC', value: (row) => inline(row.spec), widthMin: 10, dropOrder: 1 },
+    ...labels.map((key) => ({ title: key.toUpperCase(), value: (row: Entity) => labelOf(row, key), widthMin: 10 })),
   ];
 }
 

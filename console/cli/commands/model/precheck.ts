@@ -4,11 +4,18 @@
  */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import type { Entity, EntityPatch } from '../../../../messaging/schemas/model.js';
-import { atPlace, entityRules, referencesOf } from '../../../import-export/entity-rules.js';
-import type { Wanted } from '../../../import-export/plan.js';
-
-export type Draft = Pick<Wanted, 'kind' | 'name' | 'tags' | 'spec'> & { readonly id: string | undefined };
+import { usesConfigs } from '../../../../messaging/kinds/config.js';
+import { defaultId } from '../../../../messaging/kinds/labels.js';
+import type { EntityPatch } from '../../../../messaging/schemas/model.js';
+import {
+  atPlace,
+  closedGate,
+  type Draft,
+  type EntityRules,
+  entityRules,
+  referencesOf,
+} from '../../../import-export/entity-rules.js';
+import { Planner } from '../../../import-export/planner.js';
 
 export interface Update {
   readonly kind: string;
@@ -29,116 +36,104 @@ export interface PrecheckOptions {
 
 /** @throws QuorateError with which a controller would refuse one of the drafts. */
 export async function precheckCreates(drafts: readonly Draft[], options: PrecheckOptions): Promise<void> {
-  const rules = entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
-  await checkEach(drafts, options, (draft) => rules.checkNew(draft));
-  const model = new FutureModel(options.mayRepeat ? null : options.client);
-  await model.prefetch(drafts, options.signal);
-  const referred = options.mayRepeat ? new FutureModel(options.client) : model;
-  await checkEach(drafts, options, async ({ kind, id, name, spec }) => {
-    if (id !== undefined && (await model.find(kind, { id })) !== null)
-      throw new QuorateError('already-exists', `there is already a ${kind} with the id ${id}`);
-    await model.refuseTakenName(kind, name);
-    await referred.refuseMissingReferences(kind, spec);
-    for (const each of [model, referred]) each.put({ kind, id: id ?? '', name, version: 1 });
+  const rules = await rulesFor(drafts, options);
+  checkEach(drafts, options, (draft) => rules.checkNew(draft));
+  const planner = new Planner(rules);
+  const named = drafts.flatMap(({ kind, name, id = defaultId(kind, name) }): readonly Lookup[] =>
+    id === undefined
+      ? [{ kind, name }]
+      : [
+          { kind, name },
+          { kind, id },
+        ],
+  );
+  await fetchInto(
+    planner,
+    drafts.flatMap(({ kind, spec }) => referencesOf(kind, spec)),
+    options,
+  );
+  if (!options.mayRepeat) await fetchInto(planner, named, options);
+  const seen = new Set<string>();
+  checkEach(drafts, options, (draft) => {
+    const { kind, name, id = defaultId(kind, name) } = draft;
+    const key = `${kind}/${id}`;
+    // A repeated command may have created the entity already, and other documents may refer to it.
+    if (options.mayRepeat && id !== undefined && !seen.has(key)) planner.remove({ kind, id });
+    seen.add(key);
+    planner.put(planner.tryCreate(draft));
   });
 }
 
 /** @throws QuorateError with which a controller would refuse one of the updates. */
 export async function precheckUpdates(updates: readonly Update[], options: PrecheckOptions): Promise<void> {
-  const rules = entityRules(await options.client.request('status.get', {}, { node: 'leader' }));
-  await checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
-  if (options.mayRepeat) return;
-  const model = new FutureModel(options.client);
-  await model.prefetch(
-    updates.map(({ kind, ref }) => ({ kind, id: ref, name: ref })),
-    options.signal,
+  const rules = await rulesFor(
+    updates.map(({ kind, patch }) => ({ kind, spec: patch.spec })),
+    options,
   );
-  await checkEach(updates, options, async ({ kind, ref, version, patch }) => {
-    const held = (await model.find(kind, { name: ref })) ?? (await model.find(kind, { id: ref }));
-    if (held === null) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);
-    if (version !== undefined && version !== held.version)
-      throw new QuorateError(
-        'version-mismatch',
-        `the ${kind} ${held.name} has version ${held.version}, not ${version}`,
-      );
-    const name = patch.name ?? held.name;
-    if (name !== held.name) await model.refuseTakenName(kind, name);
-    await model.refuseMissingReferences(kind, patch.spec ?? {});
-    model.put({ kind, id: held.id, name, version: held.version + 1 }, held.name);
+  checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
+  if (options.mayRepeat) return;
+  const planner = new Planner(rules);
+  const named = updates.flatMap(({ kind, ref, patch }): readonly Lookup[] => [
+    { kind, id: ref },
+    { kind, name: ref },
+    { kind, name: patch.name ?? ref },
+    ...referencesOf(kind, patch.spec ?? {}),
+  ]);
+  await fetchInto(planner, named, options);
+  const types = planner.all().flatMap(({ kind, spec }) => (kind === 'config' ? referencesOf(kind, spec) : []));
+  await fetchInto(planner, types, options);
+  checkEach(updates, options, ({ kind, ref, version, patch }) => {
+    const held = planner.named(kind, ref) ?? planner.get(kind, ref);
+    if (held === undefined) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);
+    planner.put(planner.tryUpdate(held, patch, version));
   });
 }
 
-async function checkEach<Item>(
-  items: readonly Item[],
-  { signal, placeOf }: PrecheckOptions,
-  check: (item: Item) => void | Promise<void>,
-): Promise<void> {
+async function rulesFor(
+  documents: readonly { readonly kind: string; readonly spec: Draft['spec'] | undefined }[],
+  { client, placeOf }: PrecheckOptions,
+): Promise<EntityRules> {
+  const leader = await client.request('status.get', {}, { node: 'leader' });
+  const firstConfig = documents.findIndex(({ kind, spec }) => usesConfigs(kind, spec));
+  const closed = firstConfig < 0 ? null : closedGate('typed-config', leader);
+  if (closed !== null) throw atPlace(placeOf(firstConfig), closed);
+  return entityRules(
+    leader,
+    documents.map(({ kind }) => kind),
+  );
+}
+
+function checkEach<Item>(items: readonly Item[], { placeOf }: PrecheckOptions, check: (item: Item) => void): void {
   for (const [at, item] of items.entries()) {
-    signal.throwIfAborted();
     try {
-      await check(item);
+      check(item);
     } catch (error) {
       throw atPlace(placeOf(at), toQuorateError(error));
     }
   }
 }
 
+type Lookup = { readonly kind: string } & ({ readonly id: string } | { readonly name: string });
+
 const lookupsAtOnce = 32;
 
-type Known = Pick<Entity, 'kind' | 'id' | 'name' | 'version'>;
-
-/** The model as it will be after the documents so far. Without a client, it begins empty. */
-class FutureModel {
-  readonly #client: ApiClient | null;
-  /** By kind and id or name; null: there is no such entity. */
-  readonly #known = new Map<string, Known | null>();
-
-  constructor(client: ApiClient | null) {
-    this.#client = client;
-  }
-
-  async find(kind: string, by: { readonly id: string } | { readonly name: string }): Promise<Known | null> {
-    const key = JSON.stringify([kind, by]);
-    if (this.#client !== null && !this.#known.has(key)) {
-      const found = await this.#client.request('model.get', { kind, ...by }).catch((error: unknown) => {
+/** Looks up many entities at a time, because one round trip for each would take longer than the writes. */
+async function fetchInto(
+  planner: Planner,
+  lookups: readonly Lookup[],
+  { client, signal }: PrecheckOptions,
+): Promise<void> {
+  const waiting = new Map(lookups.map((each) => [JSON.stringify(each), each])).values();
+  const worker = async (): Promise<void> => {
+    for (const lookup of waiting) {
+      signal.throwIfAborted();
+      try {
+        planner.put((await client.request('model.get', lookup)).entity);
+      } catch (error) {
         // A text that cannot be an id is refused as an invalid request.
-        if (['not-found', 'invalid-request'].includes(toQuorateError(error).code)) return null;
-        throw error;
-      });
-      this.#known.set(key, found?.entity ?? null);
-    }
-    return this.#known.get(key) ?? null;
-  }
-
-  /** Looks up many entities at a time, because one round trip for each would take longer than the writes. */
-  async prefetch(wanted: readonly Pick<Draft, 'kind' | 'id' | 'name'>[], signal: AbortSignal): Promise<void> {
-    const waiting = wanted.values();
-    const worker = async (): Promise<void> => {
-      for (const { kind, id, name } of waiting) {
-        signal.throwIfAborted();
-        await Promise.all([this.find(kind, { name }), id === undefined ? null : this.find(kind, { id })]);
+        if (!['not-found', 'invalid-request'].includes(toQuorateError(error).code)) throw error;
       }
-    };
-    await Promise.all(Array.from({ length: lookupsAtOnce }, worker));
-  }
-
-  put(entity: Known, formerName = entity.name): void {
-    const { kind, id, name } = entity;
-    this.#known.set(JSON.stringify([kind, { name: formerName }]), null);
-    this.#known.set(JSON.stringify([kind, { name }]), entity);
-    this.#known.set(JSON.stringify([kind, { id }]), entity);
-  }
-
-  async refuseTakenName(kind: string, name: string): Promise<void> {
-    if ((await this.find(kind, { name })) !== null)
-      throw new QuorateError('name-taken', `there is already a ${kind} called ${name}`);
-  }
-
-  async refuseMissingReferences(kind: string, spec: Wanted['spec']): Promise<void> {
-    for (const { kind: other, id } of referencesOf(kind, spec))
-      if ((await this.find(other, { id })) === null)
-        throw new QuorateError('reference-missing', `the ${kind} refers to the ${other} ${id}, which does not exist`, {
-          remedy: 'Create that entity in an earlier document, or correct the reference.',
-        });
-  }
+    }
+  };
+  await Promise.all(Array.from({ length: lookupsAtOnce }, worker));
 }

@@ -1,0 +1,240 @@
+/** `quorate apply` and `quorate diff`: make the model what files say, or show where it differs from them. */
+import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
+import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { usesConfigs } from '../../../../messaging/kinds/config.js';
+import { formatPosition, type Position } from '../../../../messaging/position.js';
+import { applySetTag, patchOf, phasesOf, planApply, type Step } from '../../../import-export/apply-plan.js';
+import { atPlace, closedGate, entityRules } from '../../../import-export/entity-rules.js';
+import { filesAt, type Manifests, readManifests } from '../../../import-export/manifests.js';
+import { readModel } from '../../../import-export/read-model.js';
+import { Writes } from '../../../import-export/run-writes.js';
+import { formatCount, plural } from '../../../presentation/format.js';
+import { clean } from '../../../presentation/text.js';
+import { refuseReadOnly } from '../../../read-only.js';
+import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { choice, onOff, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
+import { confirm } from '../../output/confirm.js';
+import { ProgressLine } from '../../output/progress.js';
+import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { nameOfGiven, readGiven } from '../given-file.js';
+import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
+import { withSession } from '../session.js';
+import { PlanView } from './apply-view.js';
+import { kinds } from './model.js';
+
+const inputSettings = {
+  files: setting({
+    flag: 'file',
+    alias: 'f',
+    placeholder: 'PATH',
+    repeatable: true,
+    group: 'Options',
+    completes: 'file',
+    describe: 'A YAML, JSON or CSV file, or a folder with such files at any depth; - is standard input',
+    schema: repeated(path),
+  }),
+  kind: setting({
+    flag: 'kind',
+    placeholder: 'KIND',
+    group: 'Options',
+    choices: kinds,
+    describe: 'Kind of the entities that do not name one',
+    schema: choice(kinds).optional(),
+  }),
+  set: setting({
+    flag: 'applyset',
+    placeholder: 'NAME',
+    group: 'Options',
+    describe: `Name of the set that owns these entities; it is kept in their tag ${applySetTag}`,
+    schema: text(identifierSchema).optional(),
+  }),
+  prune: setting({
+    flag: 'prune',
+    group: 'Options',
+    describe: 'Delete the entities of that set which the files no longer hold',
+    schema: onOff,
+  }),
+} as const satisfies SettingTable;
+type Input = SettingValues<typeof inputSettings>;
+
+const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
+const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
+/** Steps that `apply` lists, unless it asks for a confirmation. */
+const shownMax = 50;
+
+export const applyCommand = defineCommand({
+  path: ['apply'],
+  summary: 'Make the model what files say: create, update and prune entities',
+  description:
+    'Checks all files, shows the plan field by field, and writes it in the order of references. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` takes all writes of a run back. It asks for confirmation only before it deletes.',
+  changes: always,
+  settings: {
+    ...inputSettings,
+    overwrite: setting({
+      flag: 'overwrite',
+      group: 'Options',
+      describe: 'Update an entity even if it no longer has the `version` that its file names',
+      schema: onOff,
+    }),
+    dryRun: dryRunSetting(),
+    yes: yesSetting,
+    ...waitSettings,
+    ...clientSettings,
+  },
+  examples: [
+    { comment: 'A folder, until every router has applied it', line: 'quorate apply -f fleet/ --wait' },
+    {
+      comment: 'Also delete what was removed from the folder',
+      line: 'quorate apply -f fleet/ --applyset fleet --prune',
+    },
+    { comment: 'Take it back if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
+  ],
+  async run(context, given) {
+    const manifests = await readAll(given);
+    return withSession(context, given, async ({ client, connection }) => {
+      const { out, signal } = context;
+      const view = await plan(context, client, manifests, given);
+      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).');
+      await prepareWait(client, given);
+      const { steps } = view.plan;
+      const deletions = steps.filter(({ type }) => type === 'deleted').length;
+      const asks = deletions > 0 && !given.yes;
+      if (!out.json && steps.length > 0) out.print(view.lines(out, asks ? undefined : shownMax).join('\n'));
+      if (asks) await refuseReadOnly(connection, given);
+      const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
+      await confirm(out, { word: given.cluster, purpose, yes: !asks, signal });
+      const position = await carryOut(context, client, steps);
+      if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
+      const routers = await waitForRouters(context, client, given, position);
+      if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
+      else if (position !== null) out.print(out.style('dim', `  ${takeBack(position)}`));
+    });
+  },
+});
+
+export const diffCommand = defineCommand({
+  path: ['diff'],
+  summary: 'Show where the model differs from files, as `apply` would change it',
+  description:
+    'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed.',
+  settings: { ...inputSettings, ...clientSettings },
+  examples: [
+    { comment: 'What would change?', line: 'quorate diff -f fleet/' },
+    { comment: 'With what would be deleted', line: 'quorate diff -f fleet/ --applyset fleet --prune' },
+  ],
+  async run(context, given) {
+    try {
+      const manifests = await readAll(given);
+      const options = Object.assign({ overwrite: true }, given);
+      const view = await withSession(context, given, ({ client }) => plan(context, client, manifests, options));
+      showOnly(context, view, '');
+      return view.plan.steps.length === 0 ? 0 : 1;
+    } catch (error) {
+      if (!context.signal.aborted) context.out.error(error);
+      return 2;
+    }
+  },
+});
+
+async function readAll({ files, kind, set, prune }: Input): Promise<Manifests> {
+  if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');
+  if (prune && set === undefined)
+    throw usageError(
+      '--prune needs the name of a set',
+      'Give --applyset NAME. Only entities that were applied with that name are deleted.',
+    );
+  const read: Manifests[] = [];
+  for (const file of new Set(files.flatMap(filesAt)))
+    read.push(readManifests(await readGiven(file), nameOfGiven(file), kind));
+  return { entities: read.flatMap(({ entities }) => entities), notes: read.flatMap(({ notes }) => notes) };
+}
+
+async function plan(
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  { entities, notes }: Manifests,
+  options: Input & { readonly overwrite: boolean },
+): Promise<PlanView> {
+  const progress = new ProgressLine(out, 'Reading the model');
+  const held = await readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+  const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
+  const made = planApply(entities, held.entities, rules, options);
+  const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
+  const closed = config === undefined ? null : closedGate('typed-config', held.status);
+  if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
+  const allNotes = [...notes, ...made.notes];
+  for (const note of allNotes) out.warn(clean(note));
+  return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
+}
+
+function showOnly(context: CommandContext, view: PlanView, ending: string): void {
+  const { out } = context;
+  if (out.json) out.printJson(view.json());
+  else if (view.plan.steps.length > 0) out.print(view.lines(out).join('\n'));
+  out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
+}
+
+/** The tick waits for the routers, if their verdict was asked for. */
+function outcomeLine(context: CommandContext, view: PlanView, position: Position | null, waits: boolean): string {
+  const { out } = context;
+  const where = position === null ? '' : `  ${out.style('dim', `position ${formatPosition(position)}`)}`;
+  return `${waits ? ' ' : out.style('good', '✔')} ${view.counts(done)}${inTarget(context)}${where}`;
+}
+
+function takeBack(position: Position): string {
+  return `Take it back with: quorate model undo ${formatPosition(position)}`;
+}
+
+/** Returns the position of the last write. */
+async function carryOut(
+  { out, signal }: CommandContext,
+  client: ApiClient,
+  steps: readonly Step[],
+): Promise<Position | null> {
+  const progress = new ProgressLine(out, 'Writing');
+  const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) });
+  // The process ends soon after a signal, perhaps before the requests under way do.
+  const onAbort = (): void => {
+    progress.end();
+    out.error(stopped(writes, steps.length, new QuorateError('stopping', 'it was interrupted')));
+  };
+  signal.throwIfAborted();
+  signal.addEventListener('abort', onAbort);
+  await writes.run<Step>(phasesOf(steps), (step, options) => write(client, step, options));
+  signal.removeEventListener('abort', onAbort);
+  progress.end();
+  signal.throwIfAborted();
+  if (writes.failure !== null) throw stopped(writes, steps.length, writes.failure);
+  return writes.position;
+}
+
+/** Each write expects the entity that the plan has seen. */
+async function write(
+  client: ApiClient,
+  { type, entity, before, fields }: Step,
+  options: RequestOptions,
+): Promise<Position> {
+  const { kind, id, name, tags, spec } = entity;
+  const version = before?.version;
+  if (type === 'created')
+    return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
+  if (type === 'deleted') return (await client.request('model.delete', { kind, id, version }, options)).position;
+  return (await client.request('model.update', { kind, id, version, patch: patchOf(fields) }, options)).position;
+}
+
+function stopped({ done: count, position }: Writes, total: number, cause: unknown): QuorateError {
+  const { code, message, remedy, details } = toQuorateError(cause);
+  const isOpen = code === 'stopping' || details?.['mayBeDone'] === true;
+  const isRace = ['version-mismatch', 'already-exists', 'name-taken', 'not-found'].includes(code);
+  const first =
+    isOpen || isRetryable(cause)
+      ? ''
+      : `${isRace ? 'Somebody changed the model meanwhile: see `quorate diff`.' : remedy} `;
+  return QuorateError.fromWire({
+    code,
+    message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
+    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(position)}`}`,
+    details: { done: count, total, position },
+  });
+}

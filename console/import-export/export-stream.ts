@@ -1,0 +1,123 @@
+/**
+ * Reads an export entity by entity, so that memory does not grow with the file. This works for the layout in which `quorate
+ * export` writes: JSON with one entity per line, or a stream of YAML documents. Any other text is left to the readers of whole
+ * files, which also explain what is wrong with it.
+ */
+import { isUtf8 } from 'node:buffer';
+import { closeSync, openSync, readSync } from 'node:fs';
+import { repeatedJsonKey } from '../typed-json.js';
+import { parseYaml } from '../typed-yaml.js';
+import { exportFormat } from './export-file.js';
+
+export interface ExportItem {
+  readonly value: unknown;
+  readonly line: number;
+  /** The header, instead of an entity. In JSON it comes last, because a router writes some of its keys after the entities. */
+  readonly isHead?: boolean;
+}
+
+/** Gives the header and each entity to `take`. False if the text has another layout, or `take` refuses an item or throws. */
+export function streamExport(lines: Iterable<string>, take: (item: ExportItem) => boolean): boolean {
+  const items = itemsOf(lines[Symbol.iterator]());
+  try {
+    for (let next = items.next(); ; next = items.next()) {
+      if (next.done === true) return next.value;
+      if (!take(next.value)) return false;
+    }
+  } catch {
+    return false;
+  } finally {
+    items.return(false);
+  }
+}
+
+function* itemsOf(lines: Iterator<string>): Generator<ExportItem, boolean> {
+  try {
+    const rest = { [Symbol.iterator]: () => lines };
+    const first = lines.next().value;
+    if (first === `format: ${exportFormat}`) return yield* yamlItems(rest, first);
+    return first === '{' && (yield* jsonItems(rest));
+  } finally {
+    lines.return?.();
+  }
+}
+
+const headLinesMax = 200;
+
+function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
+  let [head, line, headLines] = ['{', 1, 1];
+  let expects: 'head' | 'entity' | 'tail' = 'head';
+  for (const text of lines) {
+    line += 1;
+    if (expects === 'entity') {
+      const hasMore = text.endsWith(',');
+      yield { value: parseLine(hasMore ? text.slice(0, -1) : text), line };
+      if (!hasMore) expects = 'tail';
+      continue;
+    }
+    headLines += 1;
+    if (headLines > headLinesMax) return false;
+    head += `\n${text}`;
+    if (expects === 'head' && text === '  "entities": [') {
+      if (!head.includes(`"format": "${exportFormat}"`)) return false;
+      expects = 'entity';
+    }
+  }
+  // Further entities after the last comma would be lost in the header.
+  if (expects !== 'tail' || !head.includes('"entities": [\n  ]')) return false;
+  yield { value: parseLine(head), line: 1, isHead: true };
+  return true;
+}
+
+function parseLine(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  // A line that is written exactly as its value prints has no repeated key.
+  if (JSON.stringify(value) !== text.trimStart() && repeatedJsonKey(text) !== null)
+    throw new SyntaxError('repeated key');
+  return value;
+}
+
+function* yamlItems(lines: Iterable<string>, first: string): Generator<ExportItem, boolean> {
+  let [document, begin, line] = [`${first}\n`, 1, 1];
+  for (const text of lines) {
+    line += 1;
+    if (text !== '---') {
+      document += `${text}\n`;
+      continue;
+    }
+    yield { value: parseYaml(document, { hasRoles: true }), line: begin, isHead: begin === 1 };
+    [document, begin] = ['', line + 1];
+  }
+  yield { value: parseYaml(document, { hasRoles: true }), line: begin, isHead: begin === 1 };
+  return true;
+}
+
+export function* linesOfText(text: string): Generator<string> {
+  for (let from = 0; from < text.length; ) {
+    const found = text.indexOf('\n', from);
+    const end = found < 0 ? text.length : found;
+    yield text.slice(from, text[end - 1] === '\r' ? end - 1 : end);
+    from = end + 1;
+  }
+}
+
+/** Several times the longest line of an export, which holds a config. */
+const chunkBytes = 512 * 1024;
+
+/** @throws if the file cannot be read, is not UTF-8, or has a very long line */
+export function* linesOfFile(path: string): Generator<string> {
+  const file = openSync(path, 'r');
+  try {
+    const chunk = Buffer.allocUnsafe(chunkBytes);
+    for (let offset = 0; ; ) {
+      const read = chunk.subarray(0, readSync(file, chunk, 0, chunkBytes, offset));
+      if (read.length === 0) return;
+      const whole = read.length < chunkBytes ? read : read.subarray(0, read.lastIndexOf(0x0a) + 1);
+      if (whole.length === 0 || !isUtf8(whole)) throw new SyntaxError('not lines of UTF-8');
+      yield* linesOfText(whole.toString());
+      offset += whole.length;
+    }
+  } finally {
+    closeSync(file);
+  }
+}

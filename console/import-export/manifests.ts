@@ -1,0 +1,133 @@
+/** Reads the files of `quorate apply`: YAML, JSON, tables, and exports, whose checksum does not count here. */
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { QuorateError } from '../../messaging/errors.js';
+import { isJsonMap } from '../../messaging/kinds/document.js';
+import { reasonOf } from '../../messaging/text/text-file.js';
+import { type EntityDocument, readDocument } from '../presentation/entity-document.js';
+import { type YamlDocument, yamlDocuments, yamlError } from '../typed-yaml.js';
+import type { Draft } from './entity-rules.js';
+import { exportFormat } from './export-file.js';
+import { linesOfText, streamExport } from './export-stream.js';
+import { merged } from './planner.js';
+import { looksLikeTable } from './read-source.js';
+import { readTable } from './table.js';
+
+/** An entity as a file says it should be. */
+export interface Manifest extends Draft {
+  /** The version on which the file was based. */
+  readonly version?: number | undefined;
+  /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
+  readonly placeOf: (field?: string) => string;
+}
+
+export interface Manifests {
+  readonly entities: readonly Manifest[];
+  /** Remarks about what was not read. */
+  readonly notes: readonly string[];
+}
+
+const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
+
+/**
+ * The path itself, or the files in and below a folder, in the order of their names. Hidden ones are skipped.
+ * @throws QuorateError `invalid-config`
+ */
+export function filesAt(path: string): readonly string[] {
+  const seen = new Set<string>();
+  const within = (folder: string): readonly string[] => {
+    // A symbolic link may lead back to a folder above.
+    if (seen.has(realpathSync(folder))) return [];
+    seen.add(realpathSync(folder));
+    const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
+    return names.sort().flatMap((name) => {
+      const inner = join(folder, name);
+      if (statSync(inner, { throwIfNoEntry: false })?.isDirectory() === true) return within(inner);
+      return readEndings.test(name) ? [inner] : [];
+    });
+  };
+  let files: readonly string[];
+  try {
+    files = path !== '-' && statSync(path).isDirectory() ? within(path) : [path];
+  } catch (error) {
+    throw refusal(
+      `${path} cannot be read: ${reasonOf(error)}`,
+      'Correct the path given with --file; - reads standard input.',
+    );
+  }
+  if (files.length > 0) return files;
+  throw refusal(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`, 'Check the path.');
+}
+
+/**
+ * @param kind of the entities that do not name one
+ * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
+ */
+export function readManifests(text: string, where: string, kind: string | undefined): Manifests {
+  const isYaml = /\.(?:ya?ml|json)$/i.test(where) || /^\s*(?:- )?(?:kind|name):\s/m.test(text);
+  const isTable = text.trim() !== '' && !isYaml && looksLikeTable(text, where);
+  const read = isTable ? fromTable(text, where, kind) : { entities: fromDocuments(text, where, kind), notes: [] };
+  if (read.entities.length > 0) return read;
+  // With --prune, the output of a generator that has failed would delete everything.
+  throw refusal(`${where} holds no entities`, 'Remove the file, or check the program that wrote it.');
+}
+
+function fromTable(text: string, where: string, given: string | undefined): Manifests {
+  const { wanted, notes } = readTable(text, where, given);
+  return {
+    entities: wanted.map(({ kind, id, isIdMade, name, tags, spec, line }) => {
+      return { kind, id: isIdMade ? undefined : id, name, tags, spec, placeOf: () => `${where}:${line}` };
+    }),
+    notes: notes.filter((note) => !note.includes('" is imported as ')).map((note) => `${where}: ${note}`),
+  };
+}
+
+function fromDocuments(text: string, where: string, kind: string | undefined): readonly Manifest[] {
+  const manifestsOf = (document: YamlDocument): readonly Manifest[] =>
+    entitiesIn(document).map((each) => manifestOf(readDocument(each, where), each.lineOf, where, kind));
+  const streamed: Manifest[] = [];
+  // The parser of YAML would need minutes for a large export as JSON.
+  const isStreamed =
+    text.startsWith('{') &&
+    streamExport(linesOfText(text), ({ value, line }) => {
+      streamed.push(...manifestsOf({ value, lineOf: () => line }));
+      return true;
+    });
+  try {
+    return isStreamed ? streamed : Array.from(yamlDocuments(text, { hasRoles: true }), manifestsOf).flat();
+  } catch (error) {
+    throw yamlError(error, text, where);
+  }
+}
+
+/** A document is an entity, a list of them, an export or its header, or the output of `model list` or `model get`. */
+function entitiesIn(document: YamlDocument): readonly YamlDocument[] {
+  const { value, lineOf } = document;
+  const inner = (key: string | number, each: unknown): readonly YamlDocument[] =>
+    entitiesIn({ value: each, lineOf: (path = []) => lineOf([String(key), ...path]) });
+  if (Array.isArray(value)) return value.flatMap((each, at) => inner(at, each));
+  if (!isJsonMap(value)) return value === null ? [] : [document];
+  const key = 'kind' in value ? undefined : ['entities', 'entity'].find((each) => each in value);
+  if (key !== undefined) return inner(key, value[key]);
+  return value['format'] === exportFormat ? [] : [document];
+}
+
+function manifestOf(
+  { id, version, tags = {}, spec = {}, ...document }: EntityDocument,
+  lineOf: YamlDocument['lineOf'],
+  where: string,
+  given: string | undefined,
+): Manifest {
+  const placeOf = (field = ''): string => {
+    const path = /^tags\b/.test(field) ? ['tags', field.slice('tags.'.length)] : ['spec', ...field.split('.')];
+    return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) ? [field] : path)}`;
+  };
+  const { kind = given, name = id } = document;
+  if (kind === undefined) throw refusal(`${placeOf()}: the entity has no kind`, 'Write `kind:`, or give --kind.');
+  if (name === undefined) throw refusal(`${placeOf()}: the ${kind} has no name`, 'Write `name:`.');
+  return { kind, id, name, version, tags: merged({}, tags), spec: merged({}, spec), placeOf };
+}
+
+function refusal(message: string, remedy: string): QuorateError {
+  return new QuorateError('invalid-config', message, { remedy });
+}

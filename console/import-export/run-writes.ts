@@ -1,0 +1,89 @@
+/**
+ * Sends the writes of one command, many at a time. They are numbered under one id, so that they are undone together, and each is
+ * repeated until its outcome is known.
+ */
+import type { RequestOptions } from '../../messaging/api-client.js';
+import { isRetryable, type QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { newRequestId, nthRequestId } from '../../messaging/identifiers.js';
+import type { Position } from '../../messaging/position.js';
+
+/** Requests at the same time: enough for the leader to write many at once, also on a busy machine, and far below its limit. */
+const underWayMax = 1_024;
+/** A config or its type may have 64 KiB, and the leader validates one at a time. */
+const configsUnderWayMax = 64;
+/** On a busy machine they take seconds. Sending them again sooner would only add to its work. */
+const attemptMs = 10_000;
+/**
+ * Time without any answer after which the command stops; long enough for an election and a busy leader. A write whose answer is
+ * late is sent again as long as others get theirs.
+ */
+const patienceMs = 60_000;
+
+export interface WriteOptions {
+  readonly signal: AbortSignal;
+  readonly onProgress: (done: number) => void;
+}
+
+/** Carries out one write with these options of its request. Returns the position of the change; null if nothing was changed. */
+export type Write<Item> = (item: Item, options: RequestOptions) => Promise<Position | null>;
+
+export class Writes {
+  /** Writes whose outcome is known. */
+  done = 0;
+  /** Position of the last change; null before the first. */
+  position: Position | null = null;
+  /** The first error. No write is begun after it. */
+  failure: QuorateError | null = null;
+  readonly #commandId = newRequestId();
+  readonly #options: WriteOptions;
+  #sent = 0;
+
+  constructor(options: WriteOptions) {
+    this.#options = options;
+  }
+
+  /** The items of one phase are of one kind, and are written in any order. A phase begins when the one before it has ended. */
+  async run<Item extends { readonly kind: string }>(
+    phases: Iterable<Iterable<Item>>,
+    write: Write<Item>,
+  ): Promise<void> {
+    for (const phase of phases) {
+      const waiting = phase[Symbol.iterator]();
+      const worker = async (first: Item): Promise<void> => {
+        for (let item: Item | undefined = first; item !== undefined && !this.#hasStopped(); item = waiting.next().value)
+          await this.#one(item, write);
+      };
+      const workers: Promise<void>[] = [];
+      for (let next = waiting.next(); next.done !== true; next = waiting.next()) {
+        workers.push(worker(next.value));
+        if (workers.length >= (next.value.kind.startsWith('config') ? configsUnderWayMax : underWayMax)) break;
+      }
+      await Promise.all(workers);
+      if (this.#hasStopped()) return;
+    }
+  }
+
+  #hasStopped(): boolean {
+    return this.failure !== null || this.#options.signal.aborted;
+  }
+
+  async #one<Item>(item: Item, write: Write<Item>): Promise<void> {
+    const { signal, onProgress } = this.#options;
+    this.#sent += 1;
+    const options = { signal, requestId: nthRequestId(this.#commandId, this.#sent), attemptMs, timeoutMs: patienceMs };
+    for (;;) {
+      const before = this.done;
+      try {
+        const position = await write(item, options);
+        if (position !== null && position.index > (this.position?.index ?? -1)) this.position = position;
+        this.done += 1;
+        return onProgress(this.done);
+      } catch (error) {
+        // The cluster works, and only this answer is late.
+        if (isRetryable(error) && this.done > before && !signal.aborted) continue;
+        this.failure ??= toQuorateError(error);
+        return;
+      }
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/** The contents of a file that is to be imported, whatever its format. */
+import { usesConfigs } from '../../messaging/kinds/config.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+
+/** An entity that the import must create. */
+export interface Wanted {
+  readonly kind: string;
+  readonly id: string;
+  readonly name: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly spec: Readonly<Record<string, unknown>>;
+  /** The whole entity, with version and times, from a Quorate export; null: they start anew. */
+  readonly entity: Entity | null;
+  /** The entity's line in the file, if that is known. */
+  readonly line?: number;
+  /** The file gives no id, so it was derived from the name. */
+  readonly isIdMade?: true;
+}
+
+/** An entity of the file that is left out or changed by the import, with the reason. */
+export interface Remark {
+  readonly kind: string;
+  readonly name: string;
+  readonly why: string;
+}
+
+/** The contents of a file, in the same form for all sources. */
+export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
+  /** Description of the file for the operator. */
+  readonly title: string;
+  /** In the order of the file. */
+  readonly wanted: Entities;
+  /** The same entities by kind, each in the order of their ids. Absent if `wanted` is small enough to be sorted. */
+  readonly byKind?: ReadonlyMap<string, Iterable<Wanted>>;
+  /** The file is not Quorate's own, so a cluster that cannot take configs yet gets the rest. */
+  readonly mayLoseConfigs?: true;
+  /** The file is one router's part of a model, so it may refer to entities that another such file will bring. */
+  readonly isPart?: boolean;
+  readonly leftOut: readonly Remark[];
+  /** Entities that are imported with changes. */
+  readonly changed: readonly Remark[];
+  /** Remarks about the file as a whole. */
+  readonly notes: readonly string[];
+  /** Set if the policies of the file may have had conditions that the file does not show. */
+  readonly mayWidenAccess?: true;
+  /** Hash of all entities in a Quorate export. */
+  readonly entitiesSha256: string | null;
+}
+
+export type AnySource = Source<Iterable<Wanted>>;
+
+/** For a cluster whose members do not all know configs. */
+export function withoutConfigs(source: AnySource): AnySource {
+  const why = 'the feature typed-config is not enabled in this cluster';
+  const [wanted, leftOut, changed] = [[] as Wanted[], [...source.leftOut], [...source.changed]];
+  for (const each of source.wanted) {
+    const { configs, ...spec } = each.spec;
+    const { kind, name } = each;
+    if (usesConfigs(kind, spec)) leftOut.push({ kind, name, why });
+    else wanted.push(Object.assign({}, each, { spec }));
+    if (configs !== undefined) changed.push({ kind, name, why: `without its configs: ${why}` });
+  }
+  return Object.assign({}, source, { wanted, leftOut, changed });
+}
