@@ -1,6 +1,6 @@
 /** Past changes of the model in words, for the command line and the console. */
 import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging/schemas/changes.js';
-import { type FieldChange, fieldChanges } from './entity-document.js';
+import { type FieldChange, fieldChanges, inDetail } from './entity-document.js';
 import { plural } from './format.js';
 
 /** `240 routers, 1 service` */
@@ -44,7 +44,7 @@ export function fieldsOfStep({ before, after }: UndoStep): readonly FieldChange[
 }
 
 function between(before: Content | null, after: Content | null): readonly FieldChange[] {
-  if (after !== null) return fieldChanges(before, { name: after.name, tags: after.tags, spec: after.spec });
+  if (after !== null) return inDetail(fieldChanges(before, after));
   if (before === null) return [];
   return fieldChanges(null, before).map((each) => ({ ...each, before: each.after, after: undefined }));
 }

@@ -43,6 +43,7 @@ import { deployGroup, deployPlanCommand } from './deploy/plan.js';
 import { completionCommand } from './help/completion.js';
 import { manCommand } from './help/man.js';
 import { versionCommand } from './help/version.js';
+import { applyCommand, diffCommand } from './model/apply.js';
 import { exportCommand } from './model/export.js';
 import { importCommand } from './model/import.js';
 import { modelGetCommand, modelGroup, modelListCommand } from './model/model.js';
@@ -128,6 +129,8 @@ export const commands: readonly Command[] = [
   modelHistoryCommand,
   modelDiffCommand,
   modelUndoCommand,
+  applyCommand,
+  diffCommand,
   exportCommand,
   importCommand,
   eventsCommand,

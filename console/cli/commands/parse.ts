@@ -19,7 +19,7 @@ const secretFlags: ReadonlySet<string> = new Set(['password', 'pass', 'token', '
 
 /**
  * Flags may come before the command, so the parser accepts the flags of all commands first. Flags that the command does not have
- * are refused afterwards.
+ * are refused afterwards, and so is a repeated flag, which becomes a list, unless the command takes one.
  */
 export function splitLine(args: readonly string[], commands: readonly Command[]) {
   const known = new Map<string, Setting<unknown>>();
@@ -30,7 +30,6 @@ export function splitLine(args: readonly string[], commands: readonly Command[])
   return Parser.detailed([...args], {
     string: flagsOf((each) => each.placeholder !== undefined),
     boolean: [...flagsOf((each) => each.placeholder === undefined), 'help', 'version'],
-    array: flagsOf((each) => each.repeatable === true),
     alias: {
       help: ['h'],
       ...Object.fromEntries(

@@ -2,7 +2,6 @@
  * Applies `--timeout` to requests that may take longer than that, such as the checks of a restore or the writes of an import. Such
  * a request waits only while the cluster shows signs of progress.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { mayBeDone } from '../../../messaging/may-be-done.js';
@@ -23,21 +22,27 @@ export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
   const lookEveryMs = timeoutMs / looksPerTimeout;
   let answeredAt = 0;
 
-  /** Resolves when there has been no sign of progress for the timeout. */
-  async function silence(worker: string | undefined, signal: AbortSignal): Promise<void> {
+  /** Calls `giveUp` when there has been no sign of progress for the timeout. Returns a function that ends the watch. */
+  function watchSilence(worker: string | undefined, giveUp: () => void): () => void {
     let aliveAt = performance.now();
-    for (;;) {
+    let timer: NodeJS.Timeout | undefined;
+    const wait = (): void => {
       const leftMs = Math.max(aliveAt, answeredAt) + timeoutMs + graceMs - performance.now();
-      if (leftMs <= 0) return;
-      await sleep(worker === undefined ? leftMs : Math.min(leftMs, lookEveryMs), undefined, { signal });
-      if (worker === undefined) continue;
-      client.request('status.get', {}, { node: worker, signal }).then(
-        () => {
-          aliveAt = performance.now();
-        },
-        () => undefined,
-      );
-    }
+      if (leftMs <= 0) giveUp();
+      else timer = setTimeout(look, Math.ceil(worker === undefined ? leftMs : Math.min(leftMs, lookEveryMs)));
+    };
+    const look = (): void => {
+      if (worker !== undefined)
+        client.request('status.get', {}, { node: worker }).then(
+          () => {
+            aliveAt = performance.now();
+          },
+          () => undefined,
+        );
+      wait();
+    };
+    wait();
+    return () => clearTimeout(timer);
   }
 
   return {
@@ -51,21 +56,26 @@ export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
         return result;
       }
       const over = new AbortController();
-      const signal = options.signal === undefined ? over.signal : AbortSignal.any([options.signal, over.signal]);
       let lastFailure: QuorateError | undefined;
+      // The client reads its signal only after this call. `AbortSignal.any` would cost more than the rest of an import's request.
       const onRetry = (failure: QuorateError): void => {
         lastFailure = failure;
+        if (options.signal?.aborted === true) over.abort();
       };
-      const givenUp = silence(workerOf(verb, options.node), over.signal).then(() => {
+      const givenUp = Promise.withResolvers<never>();
+      const endWatch = watchSilence(workerOf(verb, options.node), () => {
         const error = noProgress(verb, timeoutMs, lastFailure);
-        throw apiVerbs[verb].changes && options.requestId !== undefined ? mayBeDone(error, options.requestId) : error;
+        const { requestId } = options;
+        givenUp.reject(apiVerbs[verb].changes && requestId !== undefined ? mayBeDone(error, requestId) : error);
+        over.abort();
       });
       try {
-        const result = await Promise.race([client.request(verb, params, { ...options, signal, onRetry }), givenUp]);
+        const asking = client.request(verb, params, Object.assign({}, options, { signal: over.signal, onRetry }));
+        const result = await Promise.race([asking, givenUp.promise]);
         answeredAt = performance.now();
         return result;
       } finally {
-        over.abort('ended');
+        endWatch();
       }
     },
   };

@@ -81,7 +81,7 @@ test('every config file of the documents is read, and all that stands in it is t
     [...text.matchAll(/^```yaml\n([\s\S]*?)^```/gm)].map(([, block = '']) => ({ name, block })),
   );
   const ours = blocks.filter(({ block }) => {
-    const top = Object.keys(parse(block) as object);
+    const top = Object.keys(parse(block.split(/^---$/m)[0] ?? '') as object);
     return ['cluster', 'nats', 'node', 'router'].some((key) => top.includes(key));
   });
   t.true(ours.length >= 2);

@@ -9,6 +9,7 @@ import { snapshotViewSchema } from '../../../messaging/schemas/api.js';
 import { eventSchema } from '../../../messaging/schemas/events.js';
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { findingSchema } from '../../../messaging/schemas/operations.js';
+import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
 import { nodeStatusSchema, silentMemberSchema } from '../../../messaging/schemas/status.js';
 
 const remarkSchema = z.object({ kind: z.string(), name: z.string(), why: z.string() });
@@ -80,6 +81,8 @@ export const importSchema = z.object({
   position: positionSchema.optional(),
   /** Duration of the requests, in milliseconds. */
   tookMs: z.int().optional(),
+  /** With `--wait`: what the routers made of the import. */
+  routers: rolloutSchema.optional(),
 });
 
 export const snapshotsSchema = z.object({

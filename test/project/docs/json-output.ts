@@ -12,6 +12,7 @@ import { pastChangeSchema, undoPlanSchema } from '../../../messaging/schemas/cha
 import { eventSchema } from '../../../messaging/schemas/events.js';
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
+import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
 import { routerViewSchema } from '../../../messaging/schemas/router.js';
 import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import * as local from './json-output-local.js';
@@ -131,7 +132,39 @@ const entitiesSchema = z.object({ entities: z.array(entitySchema), position: pos
 const writtenSchema = z.object({ entity: entitySchema, position: positionSchema });
 
 const historySchema = apiVerbs['model.history'].result.omit({ next: true });
-const undoneSchema = apiVerbs['model.undo'].result;
+const undoneSchema = z.object({
+  ...apiVerbs['model.undo'].result.shape,
+  /** With `--wait`: what the routers made of the change. */
+  routers: rolloutSchema.optional(),
+});
+const changedSchema = z.object({
+  entity: entitySchema,
+  position: positionSchema,
+  /** With `--wait`, in the last object: what the routers made of the changes. */
+  routers: rolloutSchema.optional(),
+});
+const appliedFilesSchema = z.object({
+  /** In the order of writing. */
+  changes: z.array(
+    z.object({
+      type: z.enum(['created', 'updated', 'deleted']),
+      kind: z.string(),
+      id: z.string(),
+      name: z.string(),
+      /** A value is absent where the field is not there. */
+      fields: z.array(z.object({ field: z.string(), before: z.unknown().optional(), after: z.unknown().optional() })),
+      /** Number of routers whose own part of the model holds the entity, before the change or after it. */
+      concerns: z.int(),
+    }),
+  ),
+  /** Number of entities that are as the files say. */
+  unchanged: z.int(),
+  notes: z.array(z.string()),
+  /** Of the last write; null if nothing had to be written. Absent from `diff`, and with `--dry-run`. */
+  position: positionSchema.nullable().optional(),
+  /** With `--wait`: what the routers made of the changes. */
+  routers: rolloutSchema.optional(),
+});
 const differenceSchema = z.object({
   change: pastChangeSchema,
   fields: z.array(
@@ -203,8 +236,8 @@ export const errorOutputSchema = z.object({ error: wireErrorSchema });
 const operation: JsonOutput = { schema: operationViewSchema, source: 'operationViewSchema' };
 const planned: JsonOutput = { ...operation, withFlag: { 'dry-run': operationPlanSchema } };
 const written: JsonOutput = {
-  schema: writtenSchema,
-  source: 'writtenSchema',
+  schema: changedSchema,
+  source: 'changedSchema',
   note: 'If the file holds several documents: one object a line.',
 };
 const watched = 'With `--watch`: one object a line.';
@@ -248,8 +281,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'model get': { schema: writtenSchema, source: 'writtenSchema' },
   'model create': written,
   'model update': written,
-  'model edit': { schema: writtenSchema, source: 'writtenSchema' },
-  'model delete': { schema: writtenSchema, source: 'writtenSchema', note: 'The entity is what it was.' },
+  'model edit': { schema: changedSchema, source: 'changedSchema' },
+  'model delete': { schema: changedSchema, source: 'changedSchema', note: 'The entity is what it was.' },
   'model history': { schema: historySchema, source: 'historySchema' },
   'model diff': { schema: differenceSchema, source: 'differenceSchema' },
   'model undo': {
@@ -284,6 +317,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     withFlag: { file: local.exportedSchema },
     note: 'With `--file`: `{ file, position, counts, entitiesSha256 }`.',
   },
+  apply: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
+  diff: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   import: { schema: local.importSchema, source: 'importSchema' },
   'snapshot list': { schema: local.snapshotsSchema, source: 'snapshotsSchema' },
   'snapshot inspect': { schema: local.snapshotFileSchema, source: 'snapshotFileSchema' },

@@ -17,13 +17,18 @@ const file = (name: string): string => path.join(checkoutRoot, 'test', 'project'
 
 const releases = readdirSync(file('.')).filter((name) => /^\d+\.\d+\.\d+$/.test(name));
 
+/** Since 0.3.0 an import takes the config types of OpenZiti, so it no longer lists them as left out. */
+const isTakenNow = (difference: string): boolean => /\.leftOut\.\d+: was \{"kind":"config type",/.test(difference);
+
 for (const release of releases)
   test.serial(`a script gets the exit codes and the JSON that ${release} gave it`, async (t) => {
     const released: readonly Answer[] = JSON.parse(readFileSync(file(`${release}/replay.json`), 'utf8'));
     const now = await replay(release, quorateMain, callQuorate);
     t.is(now.length, released.length, 'record.ts records a script that has changed');
     t.deepEqual(
-      released.flatMap((answer, at) => [...differences(answer, now[at], answer.line)]),
+      released
+        .flatMap((answer, at) => [...differences(answer, now[at], answer.line)])
+        .filter((each) => !isTakenNow(each)),
       [],
     );
   });

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { readSource } from '../../../console/import-export/read-source.js';
+import { parseFile, readExport } from '../../../console/import-export/export-file.js';
 import { type RouterOptions, realClock } from '../../../messaging/index.js';
 import { readModelFile } from '../../../messaging/router/model-file.js';
 import { ModelSaver } from '../../../messaging/router/model-saver.js';
@@ -18,7 +18,7 @@ const dayMs = 86_400_000;
 const later = (ms: number) => ({ ...realClock, wallMs: () => Date.now() + ms });
 
 const idsIn = (file: string): readonly string[] =>
-  readSource(readFileSync(file, 'utf8'), file, undefined).wanted.map(({ id }) => id);
+  readExport(parseFile(readFileSync(file, 'utf8'), file), file).entities.map(({ id }) => id);
 
 /** The directory of a router that has held the model, and was closed. */
 async function savedBy(t: ExecutionContext, cluster: FakeCluster, options?: Partial<RouterOptions>): Promise<string> {

@@ -64,9 +64,9 @@ test('every command has a summary without a full stop, and examples that begin w
 test('one flag means one kind of thing in all commands, because the words are read before the command is known', (t) => {
   const shapes = new Map<string, string>();
   for (const command of commands) {
-    for (const { flag, placeholder, alias, repeatable } of allSettings(command)) {
+    for (const { flag, placeholder, alias } of allSettings(command)) {
       if (flag === undefined) continue;
-      const shape = JSON.stringify({ takesValue: placeholder !== undefined, alias, repeatable });
+      const shape = JSON.stringify({ takesValue: placeholder !== undefined, alias });
       t.is(shapes.get(flag) ?? shape, shape, `--${flag} of ${command.path.join(' ')}`);
       shapes.set(flag, shape);
     }

@@ -70,7 +70,7 @@ test('completion of commands, options, values and files', (t) => {
   t.deepEqual(complete('mem'), ['members']);
   t.deepEqual(complete('members', ''), ['join', 'remove', 'replace', 'promote', 'demote', 'transfer']);
   t.deepEqual(complete('--json', 'model', 'd'), ['delete', 'diff']);
-  t.deepEqual(complete('model', 'list', ''), ['router', 'service', 'identity', 'policy']);
+  t.deepEqual(complete('model', 'list', ''), ['router', 'service', 'identity', 'policy', 'config', 'configType']);
   t.deepEqual(complete('status', '--clu'), ['--cluster']);
   t.deepEqual(complete('members', 'join', 'ctrl4', '--role', 'l'), ['learner']);
   t.deepEqual(complete('snapshot', 'inspect', ''), [':files']);

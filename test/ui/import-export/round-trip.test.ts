@@ -181,13 +181,13 @@ test.serial(
 test.serial('an export of OpenZiti is shown first, and then imported', async (t) => {
   const plan = await run(two, 'import', inDirectory('ziti.json'), '--dry-run');
   t.is(plan.code, 0, plan.stderr);
-  t.regex(plan.stdout, /new +3 routers, 3 services, 4 identities, 3 policies/);
+  t.regex(plan.stdout, /new +2 configTypes, 1 config, 3 routers, 3 services, 4 identities, 3 policies/);
   t.regex(plan.stdout, /auth policy: identities are not authenticated here\n +with a second factor/);
   t.regex(plan.stdout, /Nothing was changed/);
   const done = await run(two, 'import', inDirectory('ziti.json'), '--yes', '--i-understand', 'without-posture-checks');
   t.is(done.code, 0, done.stderr);
-  t.regex(done.stdout, /✔ 13 imported/);
-  t.regex((await run(two, 'import', inDirectory('ziti.json'), '--yes')).stdout, /✔ 0 imported.*, 13 already existed/);
+  t.regex(done.stdout, /✔ 16 imported/);
+  t.regex((await run(two, 'import', inDirectory('ziti.json'), '--yes')).stdout, /✔ 0 imported.*, 16 already existed/);
   const policy = (await two.api.request('model.get', { kind: 'policy', name: 'operators dial control' })).entity;
   t.deepEqual(policy.spec['routerRoles'], ['#public']);
 });
