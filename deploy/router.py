@@ -3,10 +3,11 @@
 
     python3 router.py --cluster production --id edge-1 --nats 127.0.0.1:4222 --data-dir /var/lib/edge-1
 
-It follows docs/routers.md ("In another language") and keeps the whole model. After each change it prints where it stands, how many
-entities it holds, and their hash. For production take a NATS library: this one speaks neither TLS nor NKeys.
+It follows docs/routers.md ("In another language") and keeps the whole model in memory. After each change it prints its position,
+the number of entities, and their hash. `Router.configure` stands for your program: its outcome is reported to the controllers.
+In production, use a NATS library: the client in this file supports neither TLS nor NKeys.
 """
-import argparse, collections, hashlib, json, os, random, signal, socket, time, urllib.parse
+import argparse, collections, decimal, hashlib, json, os, random, signal, socket, time, urllib.parse
 
 VERSIONS = {"min": 1, "max": 1}
 INDEX_TYPES = ["legacy", "raft"]
@@ -69,6 +70,18 @@ def relation(held, position):
     return "same-history" if held["indexType"] == position["indexType"] else "other-history"
 
 
+def canonical(value):
+    """JSON as RFC 8785 writes it. json.dumps differs in the order of keys and in small numbers."""
+    if isinstance(value, dict):
+        keys = sorted(value, key=lambda key: key.encode("utf-16-be"))
+        return "{" + ",".join(f"{canonical(key)}:{canonical(value[key])}" for key in keys) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(canonical, value)) + "]"
+    if isinstance(value, float):
+        return format(decimal.Decimal(repr(value)), "f" if abs(value) >= 1e-6 else "e")
+    return json.dumps(value, ensure_ascii=False)
+
+
 def ids_of(endpoints):
     return [each["id"] for each in (endpoints or {}).get("controllers", [])]
 
@@ -86,7 +99,42 @@ class Router:
         self.endpoints = self.load()
         if self.endpoints is None:
             self.alert("router.endpoints.fallback", "warning", "no good list of controllers: the configured servers are used")
-        self.hello_at = self.beat_at = 0
+        self.hello_at = self.beat_at = self.beat_sent_at = 0
+        self.rejected, self.config_id = {}, None
+
+    # ---- the program
+
+    def config(self, type_name):
+        """The config of this type that the router refers to, or None."""
+        own = self.model.get(("router", self.options.id), {"spec": {}})
+        configs = [self.model.get(("config", each)) for each in own["spec"].get("configs", [])]
+        return next((each for each in configs if each and each["spec"]["type"] == type_name), None)
+
+    def configure(self, key):
+        """Applies the present state of the entity (kind, id), which may be gone. An exception rejects the change."""
+        config = self.config("proxy.v1")
+        config_id = config and config["id"]
+        if key == ("config", config_id) or (key == ("router", self.options.id) and config_id != self.config_id):
+            port = config and config["spec"]["data"]["listen"]
+            if config and port < 1024:
+                raise ValueError(f"port {port} is privileged")
+            self.config_id = config_id
+
+    def offer(self, entity, position):
+        """`position` is None for the entities of the first model."""
+        key = (entity["kind"], entity["id"])
+        self.rejected.pop(key, None)
+        try:
+            self.configure(key)
+        except Exception as error:
+            rejection = {"kind": key[0], "id": key[1], "version": entity["version"], "reason": str(error)[:256]}
+            self.rejected[key] = {**rejection, "position": position} if position else rejection
+
+    def applied(self):
+        """Offers the rejected entities again, and returns the report."""
+        for rejection in list(self.rejected.values()):
+            self.offer(rejection, rejection.get("position"))
+        return {"position": self.held, "rejected": list(self.rejected.values())[::-1][:16], "rejectedCount": len(self.rejected)}
 
     # ---- the connection
 
@@ -160,7 +208,7 @@ class Router:
             reply = self.request("hello" + (f".{asked}" if asked else ""), {
                 "router": self.options.id, "version": "python", "protocol": VERSIONS, "indexTypes": INDEX_TYPES,
                 "position": self.held, "endpoints": (self.endpoints or {}).get("position"), "incarnation": self.incarnation,
-                "entities": len(self.model), **self.cluster_id(),
+                "entities": len(self.model), "applied": self.applied(), **self.cluster_id(),
             }, 3)
             if reply and reply["ok"] and self.welcome(reply):
                 self.failures = 0
@@ -203,12 +251,13 @@ class Router:
         return {"clusterId": self.endpoints["clusterId"]} if self.endpoints else {}
 
     def heartbeat(self, **more):
-        self.beat_at = time.monotonic() + self.session["heartbeatMs"] / 1000 * random.uniform(0.9, 1.1)
+        self.beat_sent_at = time.monotonic()
+        self.beat_at = self.beat_sent_at + self.session["heartbeatMs"] / 1000 * random.uniform(0.9, 1.1)
         self.nats.publish(self.own + "heartbeat", {
             "v": 1, "router": self.options.id, "incarnation": self.incarnation, "position": self.held,
             "endpoints": (self.endpoints or {}).get("position"), "controller": self.session["controller"],
             "protocolVersion": self.session["protocolVersion"], "version": "python", "indexTypes": INDEX_TYPES,
-            "counters": {}, "entities": len(self.model), **self.cluster_id(), **more,
+            "counters": {}, "entities": len(self.model), "applied": self.applied(), **self.cluster_id(), **more,
         })
 
     def alert(self, code, severity, message, *details):
@@ -280,6 +329,7 @@ class Router:
         else:
             self.model[key] = change["entity"]
         self.held = change["position"]
+        self.offer(change["entity"], self.held)
 
     def fetch_changes(self):
         while True:
@@ -321,7 +371,11 @@ class Router:
             controller, cursor, position = reply["controller"], reply["cursor"], reply["position"]
             model.update({(entity["kind"], entity["id"]): entity for entity in reply["entities"]})
             if cursor is None:
+                before, is_first = self.model, self.held is None
                 self.held, self.model, self.failures = position, model, 0
+                for key, entity in {**before, **model}.items():
+                    if before.get(key) != model.get(key):
+                        self.offer(entity, None if is_first else position)
                 self.beat_at = min(self.beat_at, time.monotonic() + random.uniform(0, 0.25))  # Controllers wait for this.
                 return self.show()
 
@@ -383,11 +437,12 @@ class Router:
     def hash(self):
         sha256 = hashlib.sha256()
         for (kind, name), entity in sorted(self.model.items()):
-            text = json.dumps(entity, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
-            sha256.update(f"entity/{kind}/{name}\n{text}\n".encode())
+            sha256.update(f"entity/{kind}/{name}\n{canonical(entity)}\n".encode())
         return sha256.hexdigest()
 
     def show(self):
+        """Prints the state after a change, and reports it soon, but at most once a second."""
+        self.beat_at = min(self.beat_at, max(time.monotonic() + random.uniform(0, 0.05), self.beat_sent_at + 1))
         print("model", self.held["timeline"]["epoch"], self.held["index"], len(self.model), self.hash(), flush=True)
 
 

@@ -36,7 +36,8 @@ export interface RouterOptions {
   readonly protocol?: VersionRange;
   /**
    * Part of the model to hold. `whole` (default): everything. `own`: what the controllers choose for this router: the router
-   * itself, the policies that select it, and the services and identities that those policies join.
+   * itself, the policies that select it, the services and identities that those policies join, and the configs that it and those
+   * services refer to.
    */
   readonly scope?: 'whole' | 'own';
   /** Types of index that this router understands. Default: both. */

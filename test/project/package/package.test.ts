@@ -4,10 +4,11 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { brokenLinks } from '../docs/links.js';
+import { testExampleRouter } from './example-router.js';
 import { installPackage } from './installed.js';
 import { firstSteps } from './journey.js';
 
-test('the package starts with an empty HOME and no compiler: version, controller, write, console', async (t) => {
+test('the package starts with an empty HOME and no compiler: version, controller, write, console, example router', async (t) => {
   t.timeout(300_000);
   const installed = await installPackage('checkout');
   await t.notThrowsAsync(firstSteps(installed));
@@ -21,6 +22,10 @@ test('the package starts with an empty HOME and no compiler: version, controller
     pages.flatMap((name) => brokenLinks({ name, text: readFileSync(path.join(folder, name), 'utf8') }, folder)),
     [],
   );
+
+  const example = await testExampleRouter(folder);
+  t.is(example.code, 0, example.stdout + example.stderr);
+  t.regex(example.stdout, /1 test passed/);
 
   // Routers may be installed without SQLite.
   rmSync(path.join(folder, 'node_modules/better-sqlite3'));

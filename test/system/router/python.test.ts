@@ -4,7 +4,9 @@
  */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import { rolloutText } from '../../../messaging/rollout.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { createWhenReady } from '../../../messaging/testing/create-entities.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { hasPython, startPythonRouter } from './support/python.js';
@@ -37,6 +39,25 @@ import { hasPython, startPythonRouter } from './support/python.js';
   t.log(`migrated in ${(finishedAt ?? 0) - startedAt} ms`);
   await create('migrated');
   await holdsTheSame('the new history');
+
+  // Numbers and keys that json.dumps writes or sorts in another way than RFC 8785.
+  const unusual = { numbers: [0.00001, 1e-6, 1.5e-7, -2e-10, 5e-324, 1e15 + 0.5, 2 ** 53 - 1], '😀': 1, ﬁ: null };
+  const spec = (listen: number) => ({ type: 'proxy.v1', data: { listen, unusual } });
+  await createWhenReady(cluster.api, { kind: 'configType', name: 'proxy.v1', spec: { schema: { type: 'object' } } });
+  await cluster.api.request('model.create', { kind: 'config', name: 'proxy', spec: spec(8080) });
+  await cluster.api.request('model.create', { kind: 'router', id: 'snake', name: 's', spec: { configs: ['proxy'] } });
+  await holdsTheSame('a config');
+  const outcomeOf = async (listen: number): Promise<string> => {
+    const patch = { spec: spec(listen) };
+    const { position } = await cluster.api.request('model.update', { kind: 'config', id: 'proxy', patch });
+    const reported = async () => {
+      const rollout = await cluster.api.request('routers.rollout', { position });
+      return rollout.counts.pending === 0 && rolloutText(rollout);
+    };
+    return eventually(reported, { what: 'its report' });
+  };
+  t.is(await outcomeOf(80), '1 rejected (snake: port 80 is privileged)');
+  t.is(await outcomeOf(8443), '1 applied');
 
   await cluster.nats.restart();
   await create('restarted');

@@ -68,6 +68,12 @@ test.serial('headless: it prints its processes, its status and its events, and e
   });
   t.regex(status.health.sentence, /2 of 2 voters, leader ctrl\d/);
   await eventually(() => printed(demo, 'event').length > 0, { what: 'a change of the model' });
+  // The router opens the port of the config for real, so it rejects that of its own status page.
+  const data = 'data={listen: 4290, target: {port: 4290}}';
+  const update = ['model', 'update', 'config', 'web-proxy', '--set', data, '--undo-on-reject'];
+  const rejected = await callQuorate([...update, '--config', ready.configFile], { timeoutMs: startMaxMs });
+  t.is(rejected.code, 1);
+  t.regex(rejected.stdout, /1 rejected \(router1: port 4290 is in use\)\n {2}Undone at r\d+@1:\n {2}1 applied\n/);
   demo.signal('SIGINT');
   t.is((await demo.waitForExit()).code, 0);
   await nothingIsLeft(t, Object.values(ready.pids));

@@ -68,7 +68,7 @@ export const demoCommand = defineCommand({
   path: ['demo'],
   summary: 'Run a whole cluster on this machine, with the console',
   description:
-    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. Everything it starts ends with it, however it ends. Kill what you like, and watch what happens in the console.',
+    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. Everything it starts ends with it, however it ends. Kill what you like, and watch what happens in the console.',
   runsUntilStopped: true,
   settings,
   examples: [

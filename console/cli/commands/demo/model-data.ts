@@ -3,19 +3,25 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { EntityDraft } from '../../../../messaging/schemas/model.js';
 import { createWhenReady } from '../../../../messaging/testing/create-entities.js';
+import { proxyConfigId } from './fleet.js';
 
 const sites = ['berlin', 'lagos', 'osaka', 'quito', 'tromso'] as const;
 
 const services = ['billing', 'directory', 'metrics', 'shop', 'video'] as const;
 
-export function demoDrafts(routers: readonly string[]): readonly EntityDraft[] {
+/** @param configured the routers that refer to the config of the example router */
+export function demoDrafts(routers: readonly string[], configured: readonly string[] = []): readonly EntityDraft[] {
   return [
     ...routers.map((id, index) => ({
       kind: 'router',
       id,
       name: id,
       tags: { site: sites[index % sites.length] ?? 'berlin' },
-      spec: { roleAttributes: ['edge'], cost: 10 * index },
+      spec: {
+        roleAttributes: ['edge'],
+        cost: 10 * index,
+        configs: configured.includes(id) ? [proxyConfigId] : undefined,
+      },
     })),
     ...services.map((name) => ({ kind: 'service', id: name, name, spec: { roleAttributes: ['public'] } })),
     ...['alice', 'bob', 'chandra', 'dolores'].map((name) => ({

@@ -7,6 +7,7 @@ import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { showConsole, type themes } from '../console.js';
 import { aborted } from '../signals.js';
+import { fleetFolder, planFleet } from './fleet.js';
 import { showHeadless } from './headless.js';
 import { StatusListener } from './listener.js';
 import { stopPids } from './processes.js';
@@ -100,7 +101,8 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
     const [firstId = ''] = plan.controllers;
     const status = listener.statusOf(firstId);
     plan.say(isAlone(status) ? `${firstId} serves alone, until it is migrated` : `${status?.raft?.leader} leads`);
-    return { nats, connection, client, listener, controllers, routers: new Map() };
+    const fleet = await planFleet(plan.routers, demoCluster, nats.url);
+    return { nats, connection, client, listener, controllers, fleet, routers: new Map() };
   } catch (error) {
     await connection.close();
     throw error;
@@ -147,12 +149,18 @@ function reportReady(
   const [firstId = ''] = demo.controllers.keys();
   const status = demo.listener.statusOf(firstId);
   const http = status?.http;
+  const proxy = demo.fleet.routers.find(({ hasConfig }) => hasConfig);
+  const proxyCommands = [
+    ['router', `curl http://${proxy?.host}:${demo.fleet.listen}`],
+    ['apply', `${quorate} apply -f ${shellWord(fleetFolder)} --wait`],
+  ];
   const commands = [
     ['first', `export QUORATE_CONFIG=${shellWord(directory.configFile)}`],
     ['console', `${quorate} console`],
     ['status', `${quorate} status`],
     ...(isAlone(status) ? [['migrate', `${quorate} migrate`]] : []),
     ...(http == null ? [] : [['health', `curl 'http://${http}/readyz?verbose'`]]),
+    ...(proxy === undefined ? [] : proxyCommands),
     ['kill', `kill -9 $(cat ${directory.pidFile(firstId)})`],
     ['stop', `${quorate} ${stopArguments}`],
   ];

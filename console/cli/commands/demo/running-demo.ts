@@ -1,5 +1,6 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
+import type { DemoFleet } from './fleet.js';
 import type { StatusListener } from './listener.js';
 import type { Child } from './processes.js';
 
@@ -14,6 +15,7 @@ export interface RunningDemo {
   readonly client: ApiClient;
   readonly listener: StatusListener;
   readonly controllers: ReadonlyMap<string, Child>;
+  readonly fleet: DemoFleet;
   /** Routers are added as they start. */
   readonly routers: Map<string, Child>;
 }

@@ -8,11 +8,12 @@ import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { startNatsServer } from '../../../../messaging/testing/nats.js';
 import { program } from '../../../place.js';
 import { plural } from '../../../presentation/format.js';
+import { configDrafts } from './fleet.js';
 import type { StatusListener } from './listener.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
 import { type Child, type ChildOptions, seeLog, startChild } from './processes.js';
 import type { DemoDirectory } from './record.js';
-import type { DemoServer } from './running-demo.js';
+import type { DemoServer, RunningDemo } from './running-demo.js';
 
 export const demoCluster = 'demo';
 
@@ -80,8 +81,7 @@ export async function startControllers(plan: DemoPlan, listener: StatusListener)
   const together = ['--bootstrap-expect', String(plan.controllers.length)];
   for (const id of plan.controllers) {
     const alone = children.size === 0 ? ['--standalone'] : [];
-    if (!plan.signal.aborted)
-      children.set(id, await startQuorate(plan, 'node', id, plan.standalone ? alone : together));
+    if (!plan.signal.aborted) children.set(id, await startController(plan, id, plan.standalone ? alone : together));
   }
   const [firstId = ''] = plan.controllers;
   const first = children.get(firstId);
@@ -95,11 +95,11 @@ export function isAlone(status: NodeStatus | undefined): boolean {
   return status?.state === 'standalone';
 }
 
-function startQuorate(plan: DemoPlan, kind: 'node' | 'router', id: string, more: readonly string[]): Promise<Child> {
+function startController(plan: DemoPlan, id: string, more: readonly string[]): Promise<Child> {
   const { directory } = plan;
   const args = [
     program,
-    kind,
+    'node',
     '--config',
     directory.configFile,
     '--id',
@@ -108,33 +108,21 @@ function startQuorate(plan: DemoPlan, kind: 'node' | 'router', id: string, more:
     directory.folder(id),
     ...more,
   ];
-  return startRecorded(plan, {
-    id,
-    name: `${kind === 'node' ? 'controller' : 'router'} ${id}`,
-    command: process.execPath,
-    args,
-  });
-}
-
-/** The running processes and connections that `fill` needs. */
-export interface DemoParts {
-  readonly client: ApiClient;
-  readonly listener: StatusListener;
-  readonly controllers: ReadonlyMap<string, Child>;
-  readonly routers: Map<string, Child>;
+  return startRecorded(plan, { id, name: `controller ${id}`, command: process.execPath, args });
 }
 
 /**
  * Completes the demo once there is a leader: creates a model that keeps changing, and starts the routers, which would only slow the
  * controllers down before.
  */
-export async function fill(plan: DemoPlan, parts: DemoParts, routersAfterMs: number): Promise<void> {
+export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: number): Promise<void> {
   const { signal, say } = plan;
-  const { client, routers } = parts;
+  const { client, routers, fleet } = parts;
+  const configured = fleet.routers.filter(({ hasConfig }) => hasConfig).map(({ id }) => id);
   await Promise.all([
     allAreMembers(parts),
-    createModel(client, demoDrafts(plan.routers), signal),
-    startRouters(plan, routers, routersAfterMs),
+    createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, configured)], signal),
+    startRouters(plan, parts, routersAfterMs),
   ]);
   if (signal.aborted) return;
   trickle(client, signal);
@@ -143,12 +131,16 @@ export async function fill(plan: DemoPlan, parts: DemoParts, routersAfterMs: num
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
 }
 
-async function startRouters(plan: DemoPlan, routers: Map<string, Child>, afterMs: number): Promise<void> {
+async function startRouters(plan: DemoPlan, { fleet, routers }: RunningDemo, afterMs: number): Promise<void> {
   await sleep(afterMs, undefined, { signal: plan.signal }).catch(() => undefined);
-  for (const id of plan.routers) if (!plan.signal.aborted) routers.set(id, await startQuorate(plan, 'router', id, []));
+  for (const { id, args: given } of fleet.routers) {
+    if (plan.signal.aborted) return;
+    const args = [...given, '--data-dir', plan.directory.folder(id)];
+    routers.set(id, await startRecorded(plan, { id, name: `router ${id}`, command: process.execPath, args }));
+  }
 }
 
-async function allAreMembers({ listener, controllers }: DemoParts): Promise<void> {
+async function allAreMembers({ listener, controllers }: RunningDemo): Promise<void> {
   // A standalone controller must be migrated first, and the operator decides that.
   if ([...controllers.keys()].some((id) => isAlone(listener.statusOf(id)))) return;
   for (const [id, child] of controllers)
