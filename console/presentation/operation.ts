@@ -136,6 +136,14 @@ export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: num
   };
 }
 
+/** How a failed operation would continue. */
+export const resumptionSentences = {
+  anew: 'It starts again with all its checks, because its steps were undone.',
+  forward: 'It continues from the failed step, because the steps before it cannot be undone.',
+  back: 'It continues to undo its steps.',
+  none: 'It is running.',
+} as const;
+
 export interface TrailEntry {
   readonly text: string;
   /** Null for the request itself. */

@@ -1,12 +1,12 @@
 import type { OperationPlan, OperationView } from '../../messaging/index.js';
 import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
-import { knownUntil, operationState, titleOf } from '../presentation/operation.js';
+import { knownUntil, operationState, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { wordsToConfirm } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
-import type { PreparingOverlay, ResumeHow, WorkflowOverlay } from '../state/overlays.js';
+import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
 import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
@@ -103,7 +103,7 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
         title([
           { text: `nothing was changed yet; checked ${formatAge(age)} ago`, tone: age > 30_000 ? 'warn' : 'dim' },
         ]),
-        ...(phase.how === null ? [] : [...sentenceLines(glyphs.info, howWords[phase.how], width, 'info'), []]),
+        ...(phase.how === null ? [] : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
         ...entityLines(viewport, dialog, phase.plan),
         ...planLines(phase.plan, width),
       ];
@@ -130,13 +130,6 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
 }
 
 const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;
-
-const howWords: Readonly<Record<ResumeHow, string>> = {
-  anew: 'It starts again with all its checks, because its steps were undone.',
-  forward: 'It continues from the failed step, because the steps before it cannot be undone.',
-  back: 'It continues to undo its steps.',
-  none: 'It is running.',
-};
 
 function cancelLines(
   viewport: Viewport,

@@ -40,6 +40,7 @@ import {
 } from './fixtures.js';
 import { rejected, rollout } from './fleet-fixtures.js';
 import { formFaults, frameOf } from './frame.js';
+import { scenario } from '../../support/shared-setup.js';
 import { scenes } from './scenes.js';
 
 type Random = () => number;
@@ -381,8 +382,11 @@ const shownIn = ({ view: { places, overlay } }: State): readonly string[] => [
   ...(overlay === null ? [] : [`dialog ${overlay.kind}${'phase' in overlay ? ` ${overlay.phase.step}` : ''}`]),
 ];
 
+/** The last test needs what all seeds have reached, also when it is run alone. */
+const step = scenario();
+
 for (let seed = 1; seed <= seeds; seed += 1) {
-  test.serial(`seed ${seed}: after any messages there is a screen that fits`, async (t) => {
+  step(`seed ${seed}: after any messages there is a screen that fits`, async (t) => {
     // Between two seeds the result is told: on a slow machine all of them take longer than AVA waits in silence.
     await nextTurn();
     const random = randomFrom(seed);
@@ -410,7 +414,7 @@ for (let seed = 1; seed <= seeds; seed += 1) {
   });
 }
 
-test.serial('the seeds reach every message, every answer, every screen and every step of a dialog', (t) => {
+step('the seeds reach every message, every answer, every screen and every step of a dialog', (t) => {
   const messages = [
     'tick',
     'resize',

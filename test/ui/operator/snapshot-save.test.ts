@@ -89,6 +89,27 @@ test.serial('a snapshot that is damaged on its way is not saved', async (t) => {
   t.deepEqual(readdirSync(join(path, '..')), []);
 });
 
+test.serial('an interrupted save leaves no file, also while the controller does not answer', async (t) => {
+  const connection = await openConnection({ servers: [cluster.natsUrl], name: 'silent' });
+  t.teardown(() => connection.close());
+  const status = await cluster.api.request('status.get', {}, { node: 'n1' });
+  const asked = Promise.withResolvers<void>();
+  connection.subscribe(subjectPatternsOf('silent').apiTo('*'), {
+    callback: (_error, message) => {
+      if (message.subject.endsWith('snapshot.open')) asked.resolve();
+      else message.respond(JSON.stringify({ v: 6, ok: true, node: 'n1', result: status }));
+    },
+  });
+  await connection.flush();
+  const folder = temporaryDirectory('saved');
+  const reach = ['--nats', cluster.natsUrl, '--cluster', 'silent', '--node', 'n1'];
+  const saving = await startQuorate(['snapshot', 'save', join(folder, 'file'), ...reach]);
+  await asked.promise;
+  t.is(readdirSync(folder).length, 1);
+  await saving.kill('SIGINT');
+  t.deepEqual(readdirSync(folder), []);
+});
+
 test.serial('the start command after restore --from repeats --insecure', async (t) => {
   const path = join(temporaryDirectory('saved'), 'file');
   t.is((await save(path)).code, 0);

@@ -1,7 +1,7 @@
 /** `quorate snapshot save`: brings a new snapshot from a controller to this machine, and verifies it here. */
 import { createHash } from 'node:crypto';
-import { lstatSync, statSync } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { lstatSync, rmSync, statSync } from 'node:fs';
+import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
@@ -59,6 +59,9 @@ export const snapshotSaveCommand = defineCommand({
     const file = await open(unfinished, 'wx', 0o600).catch((error: unknown) => {
       throw toQuorateError(Object.assign(error as Error, { path }));
     });
+    // A signal may end the process while it waits for the controller, so that `finally` never runs.
+    const discard = (): void => rmSync(unfinished, { force: true });
+    process.once('exit', discard);
     try {
       const { node, sizeBytes, sha256, position } = await fetchInto(file, context, given);
       await file.sync();
@@ -71,7 +74,8 @@ export const snapshotSaveCommand = defineCommand({
       out.print(`  ${out.style('dim', `sha256 ${sha256}`)}`);
     } finally {
       await file.close();
-      await rm(unfinished, { force: true });
+      process.off('exit', discard);
+      discard();
     }
   },
 });

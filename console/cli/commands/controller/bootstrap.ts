@@ -9,6 +9,7 @@ import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { always, defineCommand, inTarget } from '../command.js';
 import { understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings } from '../operations/operation-flow.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { withSession } from '../session.js';
 
 /** Controllers answer within a round trip; those that need longer count as absent. */
@@ -37,7 +38,8 @@ export const bootstrapCommand = defineCommand({
   ],
   async run(context, given) {
     const { out, signal } = context;
-    return withSession(context, given, async ({ client }) => {
+    return withSession(context, given, async ({ client, connection }) => {
+      if (!given.dryRun) await refuseReadOnly(connection, given);
       const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
       const controllers = waiting.map(({ node }) => node);
       const signs = waiting.flatMap(({ alarms }) =>

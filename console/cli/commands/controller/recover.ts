@@ -21,6 +21,7 @@ import { anyText, list, onOff, text } from '../../config/setting.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { confirmNode, type Given } from './recover-confirm.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { recoverOffline } from './recover-offline.js';
 import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-report.js';
 
@@ -105,7 +106,10 @@ export const recoverCommand = defineCommand({
   ],
   run: (context, given) =>
     given.dataDirectory === undefined
-      ? withSession(context, given, ({ client }) => online(context, given, client))
+      ? withSession(context, given, async ({ client, connection }) => {
+          if (!given.dryRun) await refuseReadOnly(connection, given);
+          return online(context, given, client);
+        })
       : recoverOffline(context, given, resolve(given.dataDirectory)),
 });
 

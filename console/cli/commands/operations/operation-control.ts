@@ -1,6 +1,6 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
-import { titleOf } from '../../../presentation/operation.js';
+import { resumptionSentences, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings } from '../../config/common.js';
@@ -86,7 +86,7 @@ export const operationResumeCommand = defineCommand({
     return withSession(context, given, async (session) => {
       const { id } = await out.during('Asking the leader', getOperation(session.client, given.id));
       const plan = await out.during('Running the checks', session.client.request('operation.plan-resume', { id }));
-      const mayRun = plan.mayRun ? howInWords[plan.how] : 'It cannot continue; nothing was changed.';
+      const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
       if (given.dryRun) {
         if (out.json) out.printJson(plan);
         else out.print([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
@@ -115,9 +115,3 @@ export const operationResumeCommand = defineCommand({
   },
 });
 
-const howInWords = {
-  anew: 'It starts again, because its steps were undone.',
-  forward: 'It continues from the failed step, because the steps before it cannot be undone.',
-  back: 'It continues to undo its steps.',
-  none: 'It is running.',
-} as const;
