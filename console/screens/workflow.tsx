@@ -103,7 +103,9 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
         title([
           { text: `nothing was changed yet; checked ${formatAge(age)} ago`, tone: age > 30_000 ? 'warn' : 'dim' },
         ]),
-        ...(phase.how === null ? [] : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
+        ...(phase.how === null
+          ? []
+          : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
         ...entityLines(viewport, dialog, phase.plan),
         ...planLines(phase.plan, width),
       ];

@@ -12,6 +12,7 @@ import { reduceAll } from '../../../console/state/reduce.js';
 import type { State } from '../../../console/state/state.js';
 import { colorDepths, themeNames } from '../../../console/theme.js';
 import type { NodeStatus, WireError } from '../../../messaging/index.js';
+import { scenario } from '../../support/shared-setup.js';
 import {
   alertEvent,
   at,
@@ -40,7 +41,6 @@ import {
 } from './fixtures.js';
 import { rejected, rollout } from './fleet-fixtures.js';
 import { formFaults, frameOf } from './frame.js';
-import { scenario } from '../../support/shared-setup.js';
 import { scenes } from './scenes.js';
 
 type Random = () => number;

@@ -3,13 +3,13 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { listed } from '../../../../messaging/text/words.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { always, defineCommand, inTarget } from '../command.js';
 import { understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings } from '../operations/operation-flow.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import { withSession } from '../session.js';
 
 /** Controllers answer within a round trip; those that need longer count as absent. */

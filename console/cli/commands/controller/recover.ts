@@ -8,6 +8,7 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
 import { listed } from '../../../presentation/format.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import {
   clientSettings,
   dataDirectorySetting,
@@ -21,7 +22,6 @@ import { anyText, list, onOff, text } from '../../config/setting.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { confirmNode, type Given } from './recover-confirm.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import { recoverOffline } from './recover-offline.js';
 import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-report.js';
 
