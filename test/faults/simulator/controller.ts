@@ -377,7 +377,7 @@ export class SimulatedController {
       },
       status: () => core.status(),
     };
-    this.#watchTicks(member, watched);
+    this.#watchInputs(member, watched);
     member.setPriorities(world.priorities);
     this.incarnation = { number, member, watched, receive: undefined, operations: undefined };
     if (world.hasOperations && process.office !== undefined) {
@@ -414,12 +414,30 @@ export class SimulatedController {
     };
   }
 
-  /** The checker measures timeouts in ticks of the core, which are independent of the member's other timers. */
-  #watchTicks({ core }: Member, watched: Watched): void {
-    const tick = core.tick.bind(core);
+  /**
+   * Shows the checker the ticks and messages in the order in which the core gets them. A member that sleeps makes up its ticks
+   * only when it wakes, for example just before a message.
+   */
+  #watchInputs({ core }: Member, watched: Watched): void {
+    const [tick, step] = [core.tick.bind(core), core.step.bind(core)];
     core.tick = () => {
       tick();
       this.log.checker.ticked(watched);
+    };
+    core.step = (message) => {
+      const { checker } = this.log;
+      // A tick that was made up for this message may have changed the role.
+      checker.observe(watched);
+      const heldOff = checker.isHeldOff(watched, message);
+      const { term } = watched;
+      checker.delivered(watched, message);
+      step(message);
+      checker.followed(watched, message);
+      if (heldOff && watched.term > term)
+        checker.violate(
+          'stickiness',
+          `${this.id} let ${message.from} raise its term to ${message.term} although it had just heard of its leader`,
+        );
     };
   }
 
@@ -729,22 +747,12 @@ export class SimulatedController {
   #hear(message: Message): void {
     const { incarnation } = this;
     if (incarnation === undefined) return;
-    const { checker } = this.log;
     this.#world.trace?.(() => `${this.directory} <- ${message.from}  ${describeMessage(message)}`);
     if ((message.toGeneration ?? 0) > this.generation)
       this.#world.cover('rejoin: the old directory hears messages for the new one');
     if ((message.generation ?? 0) < (this.#world.byId.get(message.from)?.generation ?? 0))
       this.#world.cover('rejoin: the old directory is heard');
-    const heldOff = checker.isHeldOff(incarnation.watched, message);
-    const { term } = incarnation.watched;
-    checker.delivered(incarnation.watched, message);
     incarnation.receive?.(message);
-    checker.followed(incarnation.watched, message);
-    if (heldOff && incarnation.watched.term > term)
-      checker.violate(
-        'stickiness',
-        `${this.id} let ${message.from} raise its term to ${message.term} although it had just heard of its leader`,
-      );
   }
 
   /** Hands a status over to all others that it reaches. */

@@ -684,7 +684,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
     seed,
     voters,
     learners: random.pick([0, 0, 0, 1]),
-    timing: { tickMs, heartbeatTicks: random.between(1, 2), electionTimeoutTicks: random.between(4, 8) },
+    timing: drawTiming(random, tickMs, seed),
     compactions: random.chance(0.5)
       ? [random.pick(compactionPolicies)]
       : [random.pick(compactionPolicies), random.pick(compactionPolicies), random.pick(compactionPolicies)],
@@ -745,6 +745,13 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
     return { ...drawn, priorities, faultsMs: overwrite.at + 2 * overwrite.forMs, actions: [...actions, overwrite] };
   }
   return { ...drawn, priorities, actions };
+}
+
+/** Most members sleep between their deadlines, as in production; the others wake at every tick. */
+function drawTiming(random: Random, tickMs: number, seed: number): MemberTiming {
+  const [heartbeatTicks, electionTimeoutTicks] = [random.between(1, 2), random.between(4, 8)];
+  const sleepTicksMax = seed % 7 < 2 ? 1 : Math.min(heartbeatTicks + 1, Math.floor(electionTimeoutTicks / 2));
+  return { tickMs, heartbeatTicks, electionTimeoutTicks, sleepTicksMax };
 }
 
 /** It comes after the other faults, because it needs a leader, and then an election that nothing disturbs. */

@@ -180,6 +180,8 @@ const routerDiffers: Episode = async (fleet) => {
   await fleet.clients.write();
   await fleet.wait(1, 2);
   router.setFaulty(false);
+  // A leader that has found a router's contents equal does not compare them again.
+  await fleet.killAll();
 };
 
 const restore: Episode = async (fleet) => {

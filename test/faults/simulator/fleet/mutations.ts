@@ -164,11 +164,11 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
     why: 'No alarm says that one member holds the only copy of acknowledged writes.',
   },
   {
-    name: 'a follower acknowledges a leader that contradicts it',
+    name: 'a follower stops when its leader contradicts it',
     file: 'node/raft/following.js',
-    find: 'if (prevIndex >= log.commit)\n        return false;',
-    replace: 'return false;',
-    why: "The follower appends the leader's entries to another history, and counts toward the quorum.",
+    find: 'entries === undefined || contradictsCommitted(s, message)',
+    replace: "entries === undefined || invariant(!contradictsCommitted(s, message), 'contradicted')",
+    why: 'The only member that holds acknowledged writes exits, and its model cannot be saved.',
   },
   {
     name: 'recovery counts a member that may not vote',

@@ -34,7 +34,8 @@ export const undo: Episode = async ({ site, clients }) => {
   for (let race = 0; race < races; race += 1) {
     const similar = `create-${clients.requests}-${race}-web`;
     const id = `${similar}-2`;
-    for (const each of [similar, id]) await api.request('model.create', draftOf(each), { requestId: each });
+    // With a later change in the journal, the planning reads it and yields once more.
+    for (const each of [id, similar]) await api.request('model.create', draftOf(each), { requestId: each });
     clients.acknowledged.set(similar, similar);
     const update = async (): Promise<void> => {
       await time.sleep(random.next() * 3 * busyYieldMs);
