@@ -76,6 +76,7 @@ const clusterFromCopies: Episode = async (fleet) => {
     fleet.allow('timeline');
     return fleet.run({ workflow: 'adopt' });
   }
+  await fleet.until(() => (members[0].model?.meta()?.lostHistory ? undefined : 'no timeline began after the loss'));
   await fleet.settle();
   if (site.random.chance(0.3)) await clusterFromCopies(fleet);
 };

@@ -25,9 +25,11 @@ async function writeWithout(fleet: Fleet, absent: Machine): Promise<void> {
 /** A member goes back to before writes that only one other member holds, and that one is away. */
 export const memberFromCopy: Episode = async (fleet) => {
   const [holder, copied, behind] = fleet.shuffled();
-  await copied.kill();
+  await fleet.killAll([copied, behind]);
   copied.copy();
-  await fleet.settle();
+  // Unless the member that falls behind has seen the next start, only the files can show that they are a copy.
+  if (fleet.site.random.chance(0.3)) await fleet.settle();
+  else copied.start();
   await writeWithout(fleet, behind);
   copied.restoreCopy(fleet.site.random.chance(0.7));
   fleet.startAll([copied, behind]);
