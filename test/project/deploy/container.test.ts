@@ -1,5 +1,5 @@
 /** The files that the container file names exist, and its health check works. No image is built here. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import path from 'node:path';
 import test from 'ava';
@@ -8,7 +8,9 @@ import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
 import { isSupported } from '../../../console/runtime.js';
 import { checkoutRoot } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
 import { runProcess } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const text = readFileSync(path.join(checkoutRoot, 'deploy/container/Containerfile'), 'utf8').replaceAll('\\\n', ' ');
 const valuesOf = (instruction: string): readonly string[] =>
@@ -34,6 +36,16 @@ test('each variable that it sets is one that is read', (t) => {
     .map((each) => each.split('=')[0] ?? '');
   t.true(set.length > 2);
   for (const name of set) t.true(name === 'NODE_ENV' || known.has(name), name);
+});
+
+test('the command in the head of the compose file makes every file that it mounts', async (t) => {
+  const compose = readFileSync(path.join(checkoutRoot, 'deploy/compose/compose.yaml'), 'utf8');
+  const folder = temporaryDirectory('compose');
+  const line = /^# +quorate (.*)$/m.exec(compose)?.[1] ?? '';
+  t.is((await callQuorate([...line.split(' '), '--dir', path.join(folder, 'quorate-auth')])).code, 0);
+  const mounted = [...(compose.match(/\.\/quorate-auth[^:]*/g) ?? []), 'quorate-auth/nats/nats-server.conf'];
+  t.true(mounted.length > 4);
+  for (const file of mounted) t.true(existsSync(path.join(folder, file)), file);
 });
 
 for (const [status, code] of [

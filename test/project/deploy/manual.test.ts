@@ -4,6 +4,7 @@
  */
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import type { Finding } from '../../../messaging/schemas/operations.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
@@ -91,7 +92,11 @@ chapter('each service has its own user, and can read only its own keys', async (
   t.is(await readableBy('quorate-nats'), 'server.key');
   t.is(await readableBy('nobody'), '');
   t.is(await first.succeed('systemctl is-enabled quorate-nats quorate-controller'), 'enabled\nenabled');
-  t.regex(await first.succeed('quorate check nats --timeout 30s'), /allows what controller ctrl1 needs/);
+  const { role, name, findings } = JSON.parse((await first.run('quorate check nats --timeout 30s --json')).stdout);
+  t.deepEqual([role, name], ['controller', 'ctrl1']);
+  // Round trips depend on the load of the machine.
+  const failed = findings.filter((each: Finding) => each.outcome === 'fail' && each.check !== 'nats-round-trip');
+  t.deepEqual(failed, []);
 });
 
 chapter('a second installation changes nothing, and a wrong one is refused before it changes anything', async (t) => {

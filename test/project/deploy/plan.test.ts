@@ -26,7 +26,7 @@ function operator() {
 
 const three = 'deploy plan --cluster production --hosts 10.0.0.1,b.example.com,::ffff:10.0.0.3';
 
-test('a plan has a private bundle for each host, with its own server first and nobody else’s key', async (t) => {
+test.serial('a plan has a private bundle for each host, with its own server first and nobody else’s key', async (t) => {
   const { run, bundle, text, folder } = operator();
   t.regex((await run(`${three} --dry-run`)).stdout, /Nothing was written/);
   t.false(existsSync(folder));
@@ -50,7 +50,7 @@ test('a plan has a private bundle for each host, with its own server first and n
   t.regex(second.stderr, /1 controller survives no failure/);
 });
 
-test('a plan that cannot work is refused, and writes nothing', async (t) => {
+test.serial('a plan that cannot work is refused, and writes nothing', async (t) => {
   const { run, folder } = operator();
   for (const [flags, expected] of [
     ['--hosts a', /--cluster is missing/],
@@ -71,7 +71,20 @@ test('a plan that cannot work is refused, and writes nothing', async (t) => {
   t.false(existsSync(folder));
 });
 
-test('a further host gets an id that was never used, and the same one when asked again', async (t) => {
+test.serial('a plan for Kubernetes keeps its options, and names the members to remove before it shrinks', async (t) => {
+  const { run, folder } = operator();
+  await run('deploy plan --cluster c --kubernetes --image ours:1 --kube-namespace no --replicas 5 --external-hosts lb');
+  const { stderr } = await run('deploy plan --replicas 3');
+  t.deepEqual(stderr.match(/members remove [\w-]+/g), ['members remove quorate-4', 'members remove quorate-3']);
+  const text = readFileSync(path.join(folder, 'kubernetes.yaml'), 'utf8');
+  t.regex(text, /image: ours:1\n/);
+  t.deepEqual([...new Set(text.match(/ namespace: .*/g))], [' namespace: "no"']);
+  t.regex((await run('context list')).stdout, /tls:\/\/lb:4222/);
+  t.regex((await run('deploy plan --kube-namespace other')).stderr, /planned for the namespace no/);
+  t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /a plan for Kubernetes/);
+});
+
+test.serial('a further host gets an id that was never used, and the same one when asked again', async (t) => {
   const { run, bundle } = operator();
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /holds no plan/);
   await run(three);
@@ -90,7 +103,7 @@ test('a further host gets an id that was never used, and the same one when asked
   t.regex((await run('deploy add 10.0.0.6 --yes --cluster other')).stderr, /Give --context production/);
 });
 
-test('a damaged or foreign bundle is named, never quoted, and cannot name other paths', async (t) => {
+test.serial('a damaged or foreign bundle is named, never quoted, and cannot name other paths', async (t) => {
   const { run, text } = operator();
   await run(three);
   const whole = text('ctrl1');
@@ -104,7 +117,7 @@ test('a damaged or foreign bundle is named, never quoted, and cannot name other 
     t.throws(() => decodeBundle(given, 'it'), { message });
 });
 
-test('an installation updates only its own controller, and only its own settings', async (t) => {
+test.serial('an installation updates only its own controller, and only its own settings', async (t) => {
   const machine = operator();
   await machine.run(three);
   const bundle = machine.bundle('ctrl1');

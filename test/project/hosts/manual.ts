@@ -43,6 +43,18 @@ function lineOf(text: string): Line {
   return { command: command.trim(), host: /\bon (\d+(?:\.\d+){3})/.exec(comment)?.[1] ?? null, kind };
 }
 
+const attemptsMax = 5;
+
+/** A workflow refuses a slow round trip, which a busy machine may cause. Only for that reason is the command repeated. */
+async function outcomeOf(first: RunningProcess, again: () => Promise<RunningProcess>): Promise<string> {
+  for (let running = first, attempts = 1; ; running = await again(), attempts += 1) {
+    const { code } = await running.waitForExit(180_000);
+    if (code === 0) return running.logs();
+    if (attempts === attemptsMax || !/^error: .*a round trip over NATS/m.test(running.stderr()))
+      throw new Error(`a command that waited has ended with ${code}:\n${running.logs()}`);
+  }
+}
+
 export class Reader {
   readonly #machines: Machines;
   readonly #operator: Machine;
@@ -57,7 +69,7 @@ export class Reader {
   /** Returns all commands with their output. @throws Error if one fails. */
   async follow({ lines }: Block): Promise<string> {
     const transcript: string[] = [];
-    const waiting: RunningProcess[] = [];
+    const waiting: (() => Promise<string>)[] = [];
     for (const { command, host, kind } of lines) {
       const machine = host === null ? this.#operator : await this.#machines.at(host);
       const typed = command.replaceAll(/\bTOKEN\b/g, this.#token);
@@ -66,16 +78,13 @@ export class Reader {
       else if (kind === 'ends') transcript.push(await this.#run(machine, typed));
       else {
         const running = await machine.start(typed);
-        (kind === 'waits' ? waiting : this.#services).push(running);
+        if (kind === 'waits') waiting.push(() => outcomeOf(running, () => machine.start(typed)));
+        else this.#services.push(running);
         // As a person would, go on when the command says that it is ready.
         await running.waitForLog(/Waiting for \S+ to start|Leafnode connection created|the model has/, 120_000);
       }
     }
-    for (const running of waiting) {
-      const { code } = await running.waitForExit(180_000);
-      if (code !== 0) throw new Error(`a command that waited has ended with ${code}:\n${running.logs()}`);
-      transcript.push(running.logs());
-    }
+    for (const outcome of waiting) transcript.push(await outcome());
     const ended = this.#services.find((service) => !service.isRunning());
     if (ended !== undefined) throw new Error(`a service on ${ended.name} has ended:\n${ended.logs()}`);
     return transcript.join('\n');

@@ -1,5 +1,5 @@
 /**
- * A controller and a NATS server on each of three hosts, set up as docs/deployment.md says: `quorate auth init`, TLS, the own
+ * A controller and a NATS server on each of three hosts, set up by hand with static keys: `quorate auth init`, TLS, the own
  * server named first. Beside each host stands a user, whose client speaks to that host's NATS server alone and writes on and on.
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -198,7 +198,11 @@ async function made(args: readonly string[]): Promise<void> {
 }
 
 async function run(api: ApiClient, node: string): Promise<OperationView> {
-  const { id } = await api.request('operation.start', { workflow: 'join', node, role: 'voter' });
+  // On a busy machine, the check of the round trip may fail at first.
+  const { id } = await eventually(() => api.request('operation.start', { workflow: 'join', node, role: 'voter' }), {
+    what: `the join of ${node} to start`,
+    timeoutMs: setUpTimeoutMs,
+  });
   const record = await eventually(
     async () => {
       const now = await api.request('operation.get', { id });

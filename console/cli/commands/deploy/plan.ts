@@ -128,17 +128,28 @@ export const deployPlanCommand = defineCommand({
     const { out } = context;
     const store = openStore(given.directory);
     const cluster = clusterOf(store, given);
-    const plan = planOf(readPlan(store), given);
+    const stored = readPlan(store);
+    const plan = planOf(stored, given);
     if (!store.exists()) refuseForeignContext(context, store, cluster);
     const made = await (plan.platform === 'systemd'
       ? forHosts(store, cluster, plan, given.dryRun)
       : forKubernetes(store, cluster, plan, given.dryRun));
     const flag = given.dryRun ? '' : keepContext(context, store, made.servers);
     report(context, { ...made, cluster, store, status: `quorate status${flag}` }, given.dryRun);
-    const voters = plan.platform === 'systemd' ? stayingHosts(plan).length : plan.replicas;
-    if (voters < 3) out.warn(`a cluster of ${plural(voters, 'controller')} survives no failure; three survive one`);
+    for (const warning of warningsOf(stored, plan)) out.warn(warning);
   },
 });
+
+function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
+  const sizeOf = (each: Plan): number => (each.platform === 'systemd' ? stayingHosts(each).length : each.replicas);
+  const [before, size] = [sizeOf(stored ?? plan), sizeOf(plan)];
+  const leaving = Array.from({ length: Math.max(0, before - size) }, (_, index) => `quorate-${before - 1 - index}`);
+  return [
+    ...(size < 3 ? [`a cluster of ${plural(size, 'controller')} survives no failure; three survive one`] : []),
+    ...(size > 3 && size % 2 === 0 ? [`${size} controllers survive no more failures than ${size - 1}`] : []),
+    ...leaving.map((id) => `before you apply it, run \`quorate members remove ${id}\`: a deleted pod keeps its vote`),
+  ];
+}
 
 function clusterOf(store: AuthStore, given: Given): string {
   if (!store.exists()) {
