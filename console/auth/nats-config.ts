@@ -101,7 +101,7 @@ export function accountsConfiguration(deployment: Deployment): string {
     ...users,
     ...(probes.length === 0
       ? []
-      : ['    # Keys without permissions, which tested the last reloads. Their seeds are deleted.']),
+      : ['    # Keys without permissions, which test whether a server has loaded this file.']),
     ...probes,
     '  ]',
     '}',

@@ -1,14 +1,15 @@
 /** Static keys: makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createKeyPair } from '../../messaging/nats/nkeys.js';
+import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
+import { readTextFile } from '../../messaging/text/text-file.js';
 import { commandLineOf } from '../cli/commands/demo/processes.js';
 import { type Access, tryKey } from './access.js';
-import type { Deployment } from './deployment.js';
+import { type Deployment, withoutExpired } from './deployment.js';
 import type { Applied, Reload, ServerEffect } from './effect.js';
-import { fileNames } from './nats-config.js';
+import { accountsConfiguration, fileNames } from './nats-config.js';
 import type { AuthStore } from './store.js';
 
 const commandMaxMs = 60_000;
@@ -33,11 +34,25 @@ export async function changeAndReload(
   now: number,
 ): Promise<Applied> {
   const { store } = access;
-  const probe = createKeyPair();
-  const changed = await store.change(now, (held) => withProbe(make(held), probe.publicKey));
-  return await store.withTemporaryFile(probe.seed, async (nkeySeedFile) => {
+  const probeFile = join(store.directory, 'probe.seed');
+  let seed = '';
+  let isUnchanged = false;
+  const changed = await store.change(now, (held) => {
+    const made = withoutExpired(make(held), now);
+    seed = existsSync(probeFile) ? readTextFile(probeFile).trim() : '';
+    // Keep the probe of unchanged accounts, so that a copy by hand can be tested afterwards.
+    const isLastProbe = publicKeyOf(seed) === held.probeKeys?.at(-1);
+    const written = join(store.natsFolder, fileNames.accounts);
+    isUnchanged = isLastProbe && existsSync(written) && accountsConfiguration(made) === readTextFile(written);
+    if (isUnchanged) return made;
+    const probe = createKeyPair();
+    seed = probe.seed;
+    store.write(probeFile, `${seed}\n`);
+    return withProbe(made, probe.publicKey);
+  });
+  return await store.withTemporaryFile(seed, async (nkeySeedFile) => {
     const done = await reload(store, changed);
-    if (!done.done) return { reload: done, seen: null, servers: [] };
+    if (!done.done && !isUnchanged) return { reload: done, seen: null, servers: [] };
     const isComplete = reloadsAll(store, changed);
     const deadline = performance.now() + effectMaxMs;
     for (;;) {
@@ -48,7 +63,8 @@ export async function changeAndReload(
         })),
       );
       const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
-      if (!has('outdated') && !has('away')) return { reload: done, seen: true, servers };
+      if (!has('outdated') && !has('away')) return { reload: done.done ? done : copiedByHand, seen: true, servers };
+      if (!done.done) return { reload: done, seen: null, servers };
       // A signal reaches only the server of this machine.
       if (has('applied') && !(isComplete && has('outdated'))) return { reload: done, seen: null, servers };
       // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
@@ -57,6 +73,8 @@ export async function changeAndReload(
     }
   });
 }
+
+const copiedByHand: Reload = { done: true, sentence: 'the accounts were copied by hand' };
 
 const states = { accepted: 'applied', refused: 'outdated', away: 'away' } as const;
 

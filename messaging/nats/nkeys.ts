@@ -1,4 +1,9 @@
-/** NKeys, the key pairs (Ed25519) by which clients authenticate to NATS. The server knows only the public key. */
+/**
+ * NKeys, the key pairs (Ed25519) by which clients authenticate to NATS. The server knows only the public key. The NATS library
+ * checks and creates their text, and Node does the arithmetic: the library's takes 10 to 20 ms for each step, so that one
+ * enrolment would block the leader for half an election timeout.
+ */
+import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
 
 export interface KeyPair {
@@ -11,13 +16,14 @@ export interface KeyPair {
 /** The keys of accounts begin with A, those of NATS operators with O. */
 export function createKeyPair(kind: 'user' | 'account' | 'operator' = 'user'): KeyPair {
   const pair = { user: nkeys.createUser, account: nkeys.createAccount, operator: nkeys.createOperator }[kind]();
-  return { publicKey: pair.getPublicKey(), seed: new TextDecoder().decode(pair.getSeed()) };
+  const seed = new TextDecoder().decode(pair.getSeed());
+  return { publicKey: derivePublicKey(seed), seed };
 }
 
 /** Null if the text is not a seed. */
 export function publicKeyOf(seed: string): string | null {
   try {
-    return nkeys.fromSeed(new TextEncoder().encode(seed.trim())).getPublicKey();
+    return derivePublicKey(seed.trim());
   } catch {
     return null;
   }
@@ -25,15 +31,25 @@ export function publicKeyOf(seed: string): string | null {
 
 /** Returns the signature in base64url. */
 export function signText(seed: string, text: string): string {
-  return Buffer.from(nkeys.fromSeed(Buffer.from(seed)).sign(Buffer.from(text))).toString('base64url');
+  return sign(null, Buffer.from(text), privateKeyOf(seed)).toString('base64url');
 }
 
 export function isSignedBy(publicKey: string, text: string, signature: string): boolean {
-  try {
-    return nkeys.fromPublic(publicKey).verify(Buffer.from(text), Buffer.from(signature, 'base64url'));
-  } catch {
-    return false;
-  }
+  if (!isPublicUserKey(publicKey)) return false;
+  const x = fromBase32(publicKey).subarray(1, 33).toString('base64url');
+  const key = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x } });
+  return verify(null, Buffer.from(text), key, Buffer.from(signature, 'base64url'));
+}
+
+/** A key pair in the form that the JWT library signs with. */
+export function signerOf(seed: string): ReturnType<typeof nkeys.fromSeed> {
+  const [publicKey, privateKey] = [derivePublicKey(seed), privateKeyOf(seed)];
+  return Object.assign(nkeys.fromSeed(Buffer.from(seed)), {
+    getPublicKey: () => publicKey,
+    // The library calls this only to see whether the pair can sign.
+    getPrivateKey: () => new Uint8Array(),
+    sign: (input: Uint8Array) => sign(null, input, privateKey),
+  });
 }
 
 export function isPublicUserKey(text: string): boolean {
@@ -43,4 +59,46 @@ export function isPublicUserKey(text: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** PKCS #8 for an Ed25519 key, up to its 32 bytes (RFC 8410, section 7). */
+const pkcs8Header = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** A seed is base32 of two bytes for its kind, the 32 bytes of the key, and a checksum. @throws Error if it is none. */
+function privateKeyOf(seed: string): KeyObject {
+  nkeys.fromSeed(Buffer.from(seed));
+  const key = Buffer.concat([pkcs8Header, fromBase32(seed).subarray(2, 34)]);
+  return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
+}
+
+/** A public key is base32 of one byte for its kind, the 32 bytes of the key, and their CRC-16 (XMODEM), low byte first. */
+function derivePublicKey(seed: string): string {
+  const raw = createPublicKey(privateKeyOf(seed)).export({ type: 'spki', format: 'der' }).subarray(-32);
+  const bytes = [base32.indexOf(seed.charAt(1)) << 3, ...raw];
+  let crc = 0;
+  for (const byte of bytes) {
+    crc ^= byte << 8;
+    for (let bit = 0; bit < 8; bit += 1) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
+  }
+  return regroup([...bytes, crc & 0xff, crc >> 8], 8, 5)
+    .map((digit) => base32.charAt(digit))
+    .join('');
+}
+
+const base32 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
+
+function fromBase32(text: string): Buffer {
+  const digits = [...text].map((letter) => base32.indexOf(letter));
+  return Buffer.from(regroup(digits, 5, 8));
+}
+
+/** Reads numbers of `from` bits as numbers of `to` bits; bits that are left over are dropped. */
+function regroup(numbers: readonly number[], from: number, to: number): number[] {
+  const result: number[] = [];
+  let [held, bits] = [0, 0];
+  for (const number of numbers) {
+    held = ((held << from) | number) & 0xffff;
+    for (bits += from; bits >= to; bits -= to) result.push((held >> (bits - to)) & ((1 << to) - 1));
+  }
+  return result;
 }

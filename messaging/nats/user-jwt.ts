@@ -1,6 +1,7 @@
 /** Signs the JWTs of users for NATS's operator mode. The signing key's scope in the account decides what a user may do. */
 import { encodeUser } from '@nats-io/jwt';
 import { isIdentifier } from '../identifiers.js';
+import { signerOf } from './nkeys.js';
 
 export interface ScopedUser {
   readonly name: string;
@@ -20,5 +21,5 @@ export interface Signer {
 export function signScopedUser({ name, publicKey, expiresAt }: ScopedUser, { account, seed }: Signer): Promise<string> {
   if (!isIdentifier(name)) throw new RangeError(`not a subject token: ${JSON.stringify(name)}`);
   const exp = expiresAt === undefined ? undefined : Math.ceil(expiresAt / 1_000);
-  return encodeUser(name, publicKey, account, {}, { signer: seed, scopedUser: true, exp });
+  return encodeUser(name, publicKey, account, {}, { signer: signerOf(seed), scopedUser: true, exp });
 }

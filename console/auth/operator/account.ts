@@ -1,5 +1,6 @@
 /** The JWT of the account in which a cluster runs: its signing keys with their permissions, and the revoked keys. */
 import { type Account, decode, encodeAccount, type SigningKey } from '@nats-io/jwt';
+import { signerOf } from '../../../messaging/nats/nkeys.js';
 import { type Speaker, templateOf } from '../../../messaging/nats/permissions.js';
 import { speakers } from './signing-keys.js';
 
@@ -41,7 +42,7 @@ export function signAccount(
     signing_keys: [...signingKeys],
     revocations: { ...revocations },
   };
-  return encodeAccount(account.name, account.publicKey, claims, { signer: operatorSeed });
+  return encodeAccount(account.name, account.publicKey, claims, { signer: signerOf(operatorSeed) });
 }
 
 /** @throws Error if the JWT is damaged, or its signature is wrong. */

@@ -8,7 +8,7 @@ import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
-import { formatCreds } from '../../../messaging/nats/creds.js';
+import { formatCreds, userClaimsOf } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { formatCount } from '../../../messaging/text/words.js';
@@ -116,7 +116,7 @@ async function sign(
   const { cluster, trust } = before;
   const { deployment, keys } = change(before);
   const own = readAccount(trust.accountJwt);
-  const accounts = [own, ...found.flatMap((jwt) => readIfOurs(jwt, own))];
+  const accounts = [own, ...found.flatMap((jwt) => (jwt === trust.accountJwt ? [] : readIfOurs(jwt, own)))];
   const newest = accounts.reduce((one, other) => (other.issuedAt > one.issuedAt ? other : one));
   const revocations = mergeRevocations(accounts, keys, probe);
   if (Object.keys(revocations).length > revocationsMax + 1)
@@ -204,9 +204,7 @@ const connectionsPageMax = 256;
 const connectionsSchema = z.object({
   data: z.object({
     total: z.number(),
-    connections: z
-      .array(z.object({ authorized_user: z.string().default(''), name_tag: z.string().default('') }))
-      .nullable(),
+    connections: z.array(z.object({ jwt: z.string().default('') })).nullable(),
   }),
 });
 
@@ -222,8 +220,9 @@ export async function connectedKeys(access: Access, name: string): Promise<reado
       const answers = await gather(connection, `$SYS.REQ.ACCOUNT.${account}.CONNZ`, body);
       const pages = answers.flatMap((answer) => connectionsSchema.safeParse(parseJson(answer)).data?.data ?? []);
       total = Math.max(0, ...pages.map((page) => page.total));
-      for (const each of pages.flatMap((page) => page.connections ?? []))
-        if (each.name_tag === name) keys.add(each.authorized_user);
+      // Not `name_tag`: newer servers put the name of the account there.
+      for (const user of pages.flatMap((page) => page.connections ?? []).map(({ jwt }) => userClaimsOf(jwt)))
+        if (user?.name === name) keys.add(user.sub);
     }
   } finally {
     await connection.close();

@@ -83,10 +83,13 @@ export function certificateFiles(
 function hostConfiguration({ cluster, hosts, port, trust }: OperatorDeployment, server: NatsHost): string {
   const { host, folder, stateFolder, pidFile = `${stateFolder}/${fileNames.pid}` } = server;
   const { advertise = hostAndPort(host, trust.clusterPort) } = server;
+  // Otherwise the server advertises the addresses of all its interfaces, which its certificate does not name.
+  const isReachedAsHost = server.advertise === undefined;
   return [
     `# The NATS server on ${host} of the Quorate cluster ${cluster}. Adding or revoking a key does not change this file.`,
     `server_name: ${textOrVariable(server.name ?? host)}`,
     listenLine(host, port),
+    ...(isReachedAsHost ? [`client_advertise: ${JSON.stringify(hostAndPort(host, port))}`] : []),
     ...(pidFile === null ? [] : [`pid_file: ${JSON.stringify(pidFile)}`]),
     ...limitLines,
     `max_control_line: ${controlLineBytesMax}`,
@@ -110,7 +113,7 @@ function hostConfiguration({ cluster, hosts, port, trust }: OperatorDeployment, 
     '# Only the links that `quorate auth leaf` creates are accepted here.',
     'leafnodes {',
     `  ${listenLine(host, trust.leafPort)}`,
-    '  no_advertise: true',
+    ...(isReachedAsHost ? [`  advertise: ${JSON.stringify(hostAndPort(host, trust.leafPort))}`] : []),
     ...indented(tlsLines(folder)),
     '}',
     ...(server.extra ?? []),

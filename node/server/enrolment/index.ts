@@ -28,7 +28,7 @@ interface ModelAccess {
 /** Requests that may wait for their turn; further routers are told to try again. */
 const waitingMax = 100;
 const requestBytesMax = 1_024;
-/** Signatures take milliseconds of the thread that also sends heartbeats. */
+/** Each request reads two files and makes three signatures, on the thread that also sends heartbeats. */
 const routerLimits = { perSecondMax: 2, sendersMax: 10_000 };
 
 /** Listens until the connection is closed. Does nothing without a signing key. */

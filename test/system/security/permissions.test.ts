@@ -3,12 +3,24 @@
  * pairs are listed here by hand; all else must be refused.
  */
 import test from 'ava';
+import { signingSeed } from '../../../console/auth/operator/signing-keys.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, NatsEvents, openConnection } from '../../../messaging/nats/connection.js';
+import { formatCreds } from '../../../messaging/nats/creds.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
-import { type Principal, readOnlyVerbs, rules } from '../../../messaging/nats/permissions.js';
+import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import {
+  type KeyMode,
+  keyModes,
+  type Principal,
+  readOnlyVerbs,
+  rules,
+  speakerOf,
+} from '../../../messaging/nats/permissions.js';
+import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
 import { apiVerbs } from '../../../messaging/schemas/api.js';
 import { roles, routerVerbs, type Subjects, subjectPatternsOf, subjectsOf } from '../../../messaging/subjects.js';
+import { startOperatorServers } from '../../support/operator-mode.js';
 import { startSecuredServer } from '../../support/secured.js';
 import { eventually } from '../../support/wait.js';
 
@@ -200,12 +212,38 @@ interface Tried {
   readonly refused: Set<string>;
 }
 
-async function connected(who: Who): Promise<Tried> {
-  const { credentials } = await secured;
-  const connection = await openConnection({
-    ...credentials(principals[who], isOther(who) ? 'other' : 'demo'),
-    name: who,
-  });
+const operatorMode = startOperatorServers('demo', 1);
+
+/** Roles that may also use a subject in operator mode. */
+const inOperatorMode: Readonly<Record<string, readonly Who[]>> = {
+  [`publish ${s.enrolment('edge-1')}`]: ['router edge-1'],
+  [`publish ${s.inbox('enrolment', 'edge-3')}.x.y`]: controllers,
+  [`subscribe ${p.enrolment('*')}`]: controllers,
+  [`subscribe ${s.enrolment('edge-3')}`]: controllers,
+  // The scope of a signing key cannot name a queue group.
+  [`subscribe ${s.apiTo('any')}`]: controllers,
+  [`subscribe ${s.apiTo('any')} others`]: controllers,
+};
+
+function mayUse(who: Who, mode: KeyMode, use: string, allowed: readonly Who[]): boolean {
+  return allowed.includes(who) || (mode === 'operator' && inOperatorMode[use]?.includes(who) === true);
+}
+
+async function connectIn(mode: KeyMode, who: Who): Promise<NatsConnection> {
+  const principal = principals[who];
+  if (mode === 'static')
+    return openConnection({ ...(await secured).credentials(principal, isOther(who) ? 'other' : 'demo'), name: who });
+  const { store, urls } = await operatorMode;
+  const { publicKey, seed } = createKeyPair();
+  const signer = { account: store.read().trust?.account ?? '', seed: signingSeed(store, speakerOf(principal)) };
+  const jwt = await signScopedUser({ name: principal.name, publicKey }, signer);
+  return store.withTemporaryFile(formatCreds({ jwt, seed }), (credsFile) =>
+    openConnection({ servers: urls, name: who, credsFile, tls: { caFile: store.authorityFile } }),
+  );
+}
+
+async function connected(who: Who, mode: KeyMode = 'static'): Promise<Tried> {
+  const connection = await connectIn(mode, who);
   const refused = new Set<string>();
   void (async () => {
     for await (const status of connection.status()) {
@@ -227,25 +265,38 @@ const rows = (table: typeof publishing, further: typeof furtherPublishing) => [
   ...further,
 ];
 
-for (const who of Object.keys(principals) as Who[]) {
-  test(`${who}: publishes what its role needs, and nothing else`, async (t) => {
-    const { connection, refused } = await connected(who);
+// In operator mode, a server trusts one deployment.
+const cases = keyModes.flatMap((mode) =>
+  (Object.keys(principals) as Who[]).filter((who) => mode === 'static' || !isOther(who)).map((who) => ({ who, mode })),
+);
+
+for (const { who, mode } of cases) {
+  test.serial(`${who}, ${mode} mode: publishes what its role needs, and nothing else`, async (t) => {
+    const { connection, refused } = await connected(who, mode);
     const all = rows(publishing, furtherPublishing);
     for (const [subject] of all) connection.publish(subject, '{}');
     await settled(connection);
     for (const [subject, allowed] of all)
-      t.is(!refused.has(`publish ${subject}`), allowed.includes(who), `${who} publishes on ${subject}`);
+      t.is(
+        !refused.has(`publish ${subject}`),
+        mayUse(who, mode, `publish ${subject}`, allowed),
+        `${who} publishes on ${subject}`,
+      );
     await connection.close();
   });
 
-  test(`${who}: subscribes to what its role needs, and nothing else`, async (t) => {
-    const { connection, refused } = await connected(who);
+  test.serial(`${who}, ${mode} mode: subscribes to what its role needs, and nothing else`, async (t) => {
+    const { connection, refused } = await connected(who, mode);
     for (const [subject, allowed] of rows(subscribing, furtherSubscribing)) {
       const [pattern = '', queue] = subject.split(' ');
       refused.clear();
       const subscription = connection.subscribe(pattern, { queue, callback: () => undefined });
       await settled(connection);
-      t.is(!refused.has(`subscription ${pattern}`), allowed.includes(who), `${who} subscribes to ${subject}`);
+      t.is(
+        !refused.has(`subscription ${pattern}`),
+        mayUse(who, mode, `subscribe ${subject}`, allowed),
+        `${who} subscribes to ${subject}`,
+      );
       subscription.unsubscribe();
     }
     await connection.close();
@@ -270,7 +321,7 @@ test('every subject has a rule, and stands in both tables; every role is tried',
 
 test.serial('a message of one role arrives at the other, and a forged one does not', async (t) => {
   const [first, second, router, admin] = await Promise.all(
-    (['controller ctrl1', 'controller ctrl2', 'router edge-1', 'admin alice'] as const).map(connected),
+    (['controller ctrl1', 'controller ctrl2', 'router edge-1', 'admin alice'] as const).map((who) => connected(who)),
   );
   const heard: string[] = [];
   const listen = (subject: string, connection: NatsConnection | undefined): void => {

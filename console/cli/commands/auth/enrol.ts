@@ -83,6 +83,7 @@ export const authEnrolCommand = defineCommand({
     if (!isOperatorMode(deployment) && !reloadsAll(store, deployment))
       out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
     out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
+    out.note('Or, to run it there as a service: quorate deploy router --token TOKEN');
   },
 });
 

@@ -53,7 +53,6 @@ export const authLeafCommand = defineCommand({
     routers: setting({
       flag: 'routers',
       placeholder: 'ID,...',
-      repeatable: true,
       group: 'Options',
       describe: 'Ids of all routers behind it, also of those that enrol later',
       defaultText: 'as before',

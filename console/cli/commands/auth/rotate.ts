@@ -210,7 +210,7 @@ function report(out: Output, access: Access, given: Given, applied: Applied): Ex
   );
   const isOperator = isOperatorMode(access.deployment);
   const file = keyPathOf(access, given);
-  const seedFile = isOperator && !existsSync(file) ? null : file;
+  const seedFile = isOperator && !existsSync(file) ? '' : file;
   const isPushed = !isOperator || applied.servers.length > 0;
   const code = isPushed ? exitCodeOf(access, applied) : 0;
   if (out.json) {
@@ -218,7 +218,7 @@ function report(out: Output, access: Access, given: Given, applied: Applied): Ex
     out.printJson({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...applied });
     return code;
   }
-  const hasNew = `${who} has a new key, ${seedFile === null ? 'which it created and stored itself' : `in ${seedFile}`}`;
+  const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;
   const outcome = dropOld
     ? {
         done: `the old key of ${who} is ended`,

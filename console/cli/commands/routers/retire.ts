@@ -13,6 +13,7 @@ import { revokeKeys } from '../../../auth/keys.js';
 import { allOfKind, markRevoked, routerEntity } from '../../../auth/model-mark.js';
 import { changeAndReload } from '../../../auth/reload.js';
 import { referencesOf } from '../../../import-export/entity-rules.js';
+import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
@@ -54,7 +55,8 @@ export const routersRetireCommand = defineCommand({
     const { out, signal } = context;
     const { id } = given;
     const access = given.keepKey ? null : accessFor(given.directory, given.cluster, given.nats);
-    return withSession(context, given, async ({ client }) => {
+    return withSession(context, given, async ({ client, connection }) => {
+      if (!given.dryRun) await refuseReadOnly(connection, given);
       const findings = await out.during('Running the checks', findingsOf(client, access, id));
       const failed = findings.find(({ outcome }) => outcome === 'fail');
       const lines = [
@@ -170,7 +172,7 @@ async function retire(
   id: string,
 ): Promise<ExitCode> {
   const now = Date.now();
-  // With the operator's own key, so that a read-only operator stops here.
+  // With the operator's own key, so that the journal names who disabled it.
   await markRevoked(client, id, now);
   const applied = access === null ? null : await out.during('Revoking', revoke(access, id, now));
   const isRetired = applied === null || applied.seen === true;

@@ -1,0 +1,144 @@
+/** Static keys on two clustered NATS servers, of version 2.9 where it is installed, each with its own copy of the folder. */
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import ava from 'ava';
+import { AuthStore } from '../../../console/auth/store.js';
+import { findTool } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
+import { freePorts, hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
+import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
+const hosts = ['127.0.0.1', '127.0.0.2'];
+
+async function startWorld() {
+  const root = temporaryDirectory('static');
+  const store = new AuthStore(path.join(root, 'auth'));
+  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const [port, clusterPort] = await freePorts(2);
+  await auth(
+    'init',
+    '--cluster',
+    'demo',
+    '--nats-host',
+    hosts.join(),
+    '--nats-port',
+    `${port}`,
+    '--nats-folder',
+    '/NATS',
+  );
+  const servers = await Promise.all(
+    hosts.map((host) => {
+      const folder = path.join(root, host);
+      cpSync(store.natsFolder, folder, { recursive: true });
+      const file = path.join(folder, 'nats-server.conf');
+      const text = readFileSync(file, 'utf8')
+        .replaceAll('/NATS', folder)
+        .replaceAll(/\b6222\b/g, `${clusterPort}`);
+      writeFileSync(file, text.replaceAll(/port: (\d+)/g, `listen: "${host}:$1"`));
+      return startFromFolder(folder, findTool('nats-server-2.9'));
+    }),
+  );
+  const reloadOf = (count: number): string =>
+    servers
+      .slice(0, count)
+      .map(({ pid }, at) => `cp accounts.conf ../../${hosts[at]}/ && kill -HUP ${pid}`)
+      .join(' && ');
+  const at = (host: number) => [
+    '--nats',
+    `tls://${hosts[host]}:${port}`,
+    '--cluster',
+    'demo',
+    '--tls-ca',
+    store.authorityFile,
+  ];
+  const seedOnHost = path.join(root, 'controller.seed');
+  const seedHere = store.seedFile({ role: 'controller', name: 'ctrl1' });
+  copyFileSync(seedHere, seedOnHost);
+  const node = ['node', '--id', 'ctrl1', '--data-dir', path.join(root, 'data'), '--bootstrap'];
+  const controller = await startQuorate([...node, ...at(1), '--nkey-seed-file', seedOnHost]);
+  // The operator uses the other server, so each request crosses the route.
+  const adminSeed = store.seedFile({ role: 'operator', name: 'admin' });
+  const admin = (...args: readonly string[]) =>
+    callQuorate([...args, ...at(0), '--as', 'admin', '--nkey-seed-file', adminSeed]);
+  await eventually(async () => (await admin('members')).code === 0, {
+    what: 'a leader',
+    timeoutMs: 90_000,
+    show: controller.logs,
+  });
+  return { store, auth, admin, reloadOf, seedHere, seedOnHost };
+}
+let started: ReturnType<typeof startWorld> | undefined;
+const world = () => (started ??= startWorld());
+
+const enrol = (token: string, directory: string) =>
+  callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
+
+test('without a reload command, each step of an enrolment says what to copy; with one, it just works', async (t) => {
+  t.timeout(180_000);
+  const { auth, store, reloadOf } = await world();
+  const copy = async (): Promise<void> => {
+    await auth('set', '--reload-command', reloadOf(2));
+    t.regex((await auth('push')).stdout, /^✔.*\n.*tested on 2 servers/);
+    await auth('set', '--reload-by-signal', '--json');
+  };
+  t.regex((await auth('certificate')).stdout, /copy \S+server\.pem and \S+server\.key to each host/);
+  const registrar = await startQuorate(['auth', 'serve', '--dir', store.directory]);
+  await registrar.waitForLog('cannot reload every NATS server');
+  const made = await auth('enrol', 'router', 'edge-1');
+  t.regex(made.stderr, /must be copied now/);
+  const directory = temporaryDirectory('edge-1');
+  t.regex((await enrol(made.stdout, directory)).stderr, /has not reached the servers/);
+  await copy();
+  t.regex((await enrol(made.stdout, directory)).stderr, /do not have it yet[\s\S]*accounts\.conf/);
+  await copy();
+  t.is((await enrol(made.stdout, directory)).code, 0);
+
+  await auth('set', '--reload-command', reloadOf(2));
+  const second = await enrol((await auth('enrol', 'router', 'edge-2')).stdout, temporaryDirectory('edge-2'));
+  t.is(second.code, 0, second.stderr);
+  await registrar.stop();
+});
+
+test('a router whose key still works on a server gets no tick, and is disabled in the model', async (t) => {
+  t.timeout(120_000);
+  const { auth, admin, reloadOf, store } = await world();
+  const isDisabled = async (id: string): Promise<unknown> =>
+    (await admin('model', 'get', 'router', id, '--json')).stdout.includes('"disabled": true');
+  await auth('set', '--reload-by-signal');
+  const byHand = await auth('revoke', 'router', 'edge-1');
+  t.regex(byHand.stdout, /^▲ the key of router edge-1 may still work/);
+  t.true(await isDisabled('edge-1'));
+  const retire = (id: string) => admin('routers', 'retire', id, '--yes', '--dir', store.directory);
+  t.regex((await retire('edge-1')).stdout, /^▲ router edge-1 is disabled, and stays/);
+  execFileSync('/bin/sh', ['-c', reloadOf(2)], { cwd: store.natsFolder });
+  await eventually(async () => (await auth('push')).stdout.includes('copied by hand'), { what: 'the reload' });
+  t.regex((await retire('edge-1')).stdout, /^✔ router edge-1 is retired/);
+
+  await auth('set', '--reload-command', reloadOf(1));
+  const half = await auth('revoke', 'router', 'edge-2');
+  t.is(half.code, 1);
+  t.regex(half.stderr, /may still connect; the controllers refuse it[\s\S]*not yet on tls:\/\/127\.0\.0\.2/);
+  t.true(await isDisabled('edge-2'));
+
+  await auth('set', '--reload-command', reloadOf(2));
+  t.regex((await retire('edge-2')).stdout, /^✔ router edge-2 is retired/);
+});
+
+test('a controller keeps its key while the cluster needs it, and still hears the other server after a rotation', async (t) => {
+  t.timeout(120_000);
+  const { auth, admin, seedHere, seedOnHost } = await world();
+  t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
+  t.true(existsSync(seedHere));
+  t.regex((await auth('revoke', 'controller', 'ctrl2')).stdout, /^✔/, 'it never was a member');
+
+  t.regex((await auth('rotate', 'controller', 'ctrl1')).stderr, /its new key is in[\s\S]*--drop-old/);
+  t.is((await admin('members')).code, 0);
+  copyFileSync(seedHere, seedOnHost);
+  t.regex((await auth('rotate', 'controller', 'ctrl1', '--drop-old')).stdout, /^✔/);
+  const written = await admin('model', 'create', 'service', '--name', 'after-the-rotation');
+  t.is(written.code, 0, written.stderr);
+});
