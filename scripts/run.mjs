@@ -14,6 +14,7 @@ const programs = {
     'fan-out': { file: 'dist/test/bench/fan-out.js' },
     wait: { file: 'dist/test/bench/wait.js' },
     failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },
+    revocation: { file: 'dist/test/bench/revocation.js' },
     import: { file: 'dist/test/bench/import.js' },
     restore: { file: 'dist/test/bench/restore.js' },
     console: { file: 'dist/test/bench/console.js' },

@@ -342,8 +342,8 @@ export const authRotateSchema = z.object({
   role: roleSchema,
   name: z.string(),
   publicKey: z.string(),
-  /** Null only in operator mode, if the controller created the key itself. */
-  seedFile: z.string().nullable(),
+  /** In operator mode, a creds file; empty if the controller created the key itself. */
+  seedFile: z.string(),
   oldKeyIsGood: z.boolean(),
   ...appliedFields,
 });
