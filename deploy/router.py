@@ -356,10 +356,12 @@ class Router:
         controller, cursor, position, model = None, None, None, {}
         while True:
             verb = "sync" if controller is None else f"sync.{controller}"
-            want = {"what": "model", "cursor": cursor}
+            want = {"what": "model", "cursor": cursor, **({"from": self.held} if self.held and cursor is None else {})}
             reply = self.request(verb, {"v": 1, "router": self.options.id, **self.cluster_id(), "want": want}, 10)
             if reply is not None and reply.get("error", {}).get("code") == "timeline-conflict":
                 return  # Another cluster has answered.
+            if reply is not None and reply["what"] == "difference" and reply["from"] == self.held:
+                return self.take_difference(reply)
             is_page = reply is not None and reply["what"] == "model"
             if is_page and position is None and self.held:
                 how = relation(self.held, reply["position"])
@@ -378,6 +380,16 @@ class Router:
                         self.offer(entity, None if is_first else position)
                 self.beat_at = min(self.beat_at, time.monotonic() + random.uniform(0, 0.25))  # Controllers wait for this.
                 return self.show()
+
+    def take_difference(self, reply):
+        """A migration or restore began a new timeline exactly at the position that is held."""
+        for change in reply["changes"]:
+            self.apply({**change, "position": reply["position"]})
+        self.held, self.failures = reply["position"], 0
+        self.beat_at = min(self.beat_at, time.monotonic() + random.uniform(0, 0.25))
+        print("continued with", len(reply["changes"]), "changes", flush=True)
+        self.show()
+        self.fetch_changes()
 
     # ---- the list of controllers
 

@@ -52,8 +52,10 @@ const firstLookMs = 5_000;
 const firstReloadMs = 12_000;
 /** For this long after a timeline began here, the alarm stays and no other one begins. */
 const lossRememberedMs = 24 * 3_600_000;
-/** Interval for comparing the contents of routers; routers with equal contents are not asked again. */
+/** Interval for comparing the contents of routers that are new or differed. */
 const compareEveryMs = 60_000;
+/** Routers with equal contents are asked again after this time. It is long because each comparison copies the model. */
+const verdictLastsMs = 600_000;
 const compareForMs = 10_000;
 const alarm = 'history-lost';
 
@@ -64,6 +66,7 @@ export class LostHistory {
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #comparedAtMs = 0;
+  #expiredAtMs = 0;
   #comparedTimeline: string | undefined;
   #isReloading = false;
   #looking = false;
@@ -79,7 +82,7 @@ export class LostHistory {
   start(): void {
     this.stop();
     this.#startedAtMs = this.#options.clock.monotonicMs();
-    this.#comparedAtMs = this.#startedAtMs;
+    this.#comparedAtMs = this.#expiredAtMs = this.#startedAtMs;
     this.#stopLooking = this.#options.clock.every(lookEveryMs, () => void this.look());
   }
 
@@ -138,7 +141,9 @@ export class LostHistory {
     if (mustWait()) return this.#diverged.report(objections);
     const { voters } = meta.configuration;
     const isCopied = voters.filter(isCopy).length * 2 > voters.length;
-    const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing });
+    // A router that once matched this history has gone wrong since, and says nothing about the cluster's past.
+    const unverified = differing.filter(({ id }) => !this.#arrival.wasVerified(id));
+    const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing: unverified });
     const mayBegin = this.#recentLoss() === undefined && isGateRaised(model, 'lasting-journal');
     if (witnesses.length > 0 && mayBegin) return this.#begin(witnesses);
     this.#diverged.report(objections);
@@ -171,10 +176,17 @@ export class LostHistory {
   #isComparisonDue(now: number): boolean {
     // A router that continues on a new timeline takes along whatever was wrong with its model, so compare at once.
     const timeline = this.#options.reader.position()?.timeline.id;
-    if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#comparedAtMs = now;
+    if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#beginComparison(now);
     this.#comparedTimeline = timeline;
     if (now - this.#comparedAtMs > compareForMs) return false;
-    return this.#claims().some(({ id, position }) => this.#arrival.verdictOf(id, position.timeline.id) !== 'same');
+    return this.#claims().some(({ id, position }) => this.#arrival.needsComparison(id, position.timeline.id));
+  }
+
+  #beginComparison(now: number): void {
+    this.#comparedAtMs = now;
+    if (now - this.#expiredAtMs < verdictLastsMs) return;
+    this.#expiredAtMs = now;
+    this.#arrival.expireVerdicts();
   }
 
   async #compare(): Promise<void> {

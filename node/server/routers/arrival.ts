@@ -58,6 +58,8 @@ interface Asked {
 export class RouterArrival {
   readonly #options: ArrivalOptions;
   readonly #verified = new Set<string>();
+  /** Routers whose verdict has expired at least once, each with the report that is too old for a new one. */
+  readonly #expired = new Map<string, ContentsReport | null>();
   readonly #different = new Set<string>();
   readonly #asked = new Map<string, Asked>();
   #timeline = '';
@@ -79,10 +81,29 @@ export class RouterArrival {
   /** The result for one router so far. `no-reports`: the router was asked five times, and has never sent a report. */
   verdictOf(router: string, timeline: string): 'open' | 'same' | 'differs' | 'no-reports' {
     if (timeline !== this.#timeline) return 'open';
-    if (this.#verified.has(router)) return 'same';
     if (this.#different.has(router)) return 'differs';
+    if (this.wasVerified(router)) return 'same';
     const asked = this.#asked.get(router);
     return asked?.answer === null && asked.waitMs === askAgainMaxMs ? 'no-reports' : 'open';
+  }
+
+  /** Whether the router has ever had the right contents on the present timeline. */
+  wasVerified(router: string): boolean {
+    return this.#verified.has(router) || this.#expired.has(router);
+  }
+
+  needsComparison(router: string, timeline: string): boolean {
+    return timeline !== this.#timeline || !this.#verified.has(router);
+  }
+
+  /** Makes the next looks ask verified routers again. Their verdict stands until they answer. */
+  expireVerdicts(): void {
+    const service = this.#options.routers();
+    for (const router of this.#verified) {
+      this.#expired.set(router, service?.reportOf(router) ?? null);
+      this.#asked.delete(router);
+    }
+    this.#verified.clear();
   }
 
   get anyDiffers(): boolean {
@@ -107,7 +128,8 @@ export class RouterArrival {
     const open = arrived.filter(({ id }) => !this.#verified.has(id));
     const reports = open.flatMap((router) => {
       const report = service.reportOf(router.id);
-      return report !== null && comparable(report.position, position) ? [{ router, report }] : [];
+      const isNew = report !== null && report !== this.#expired.get(router.id);
+      return isNew && comparable(report.position, position) ? [{ router, report }] : [];
     });
     await this.#judge(reports);
     this.#ask(service, open);
@@ -123,7 +145,7 @@ export class RouterArrival {
   #begin(timeline: string): void {
     this.#timeline = timeline;
     this.#copy = null;
-    for (const known of [this.#verified, this.#different, this.#asked]) known.clear();
+    for (const known of [this.#verified, this.#expired, this.#different, this.#asked]) known.clear();
   }
 
   #ask(service: Pick<RouterService, 'askReports' | 'reportOf'>, open: readonly RouterView[]): void {

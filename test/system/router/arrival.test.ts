@@ -86,6 +86,20 @@ test('a router that holds something else is named, and no other', async (t) => {
   );
 });
 
+test('a verdict that has expired stands until a new report comes, which may show that the router has gone wrong since', async (t) => {
+  const { source, routers, reports, arrival, asked, holds } = setting();
+  routers.push(view('r1', source));
+  holds('r1');
+  await arrival.look([]);
+  t.deepEqual([asked, arrival.needsComparison('r1', 'new')], [[], false]);
+  arrival.expireVerdicts();
+  await arrival.look([]);
+  t.deepEqual([asked, arrival.verdictOf('r1', 'new')], [['r1'], 'same']);
+  reports.set('r1', { position: source.position, entitiesSum: '0'.repeat(64) });
+  await arrival.look([]);
+  t.is(arrival.verdictOf('r1', 'new'), 'differs');
+});
+
 test('the position of a router in an earlier history counts for nothing', async (t) => {
   const { source, reader, routers, arrival, holds } = setting();
   routers.push(view('r1', source));

@@ -44,6 +44,8 @@ test.serial('a change of membership reaches the routers', async (t) => {
 });
 
 test.serial('a controller without a quorum still gives the model to a router that starts', async (t) => {
+  const { members } = await cluster.api.request('members.list', {});
+  if (members.some(({ id }) => id === 'n3')) await cluster.remove('n3');
   await cluster.stop('n3');
   await cluster.api.request('model.create', { kind: 'service', name: 's1', id: 's1' });
   await cluster.settles();

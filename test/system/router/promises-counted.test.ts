@@ -119,6 +119,7 @@ test('events are counted at both ends through the kill of a leader, the kill of 
     t.true((report.counters['endpointsRefused'] ?? 0) <= report.routers);
   }
   await python?.holdsTheModel();
+  if (python !== undefined) t.regex(python.process.stdout(), /^continued with [1-8] changes$/m);
   await python?.process.stop();
 });
 
