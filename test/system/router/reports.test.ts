@@ -14,7 +14,7 @@ import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const cluster = await startCluster({ controllers: 2 });
+const cluster = await startCluster({ controllers: 2, nodeArguments: ['--http', '127.0.0.1:0'] });
 const { api } = cluster;
 const events: string[] = [];
 api.watchEvents((event) => {
@@ -79,6 +79,12 @@ test.serial('routers are counted as applied, received, rejected or offline; an u
   t.is(error?.remedy, `Take it back with: quorate model undo ${formatPosition(bad)}`);
   t.is((await wait(await create('other'), { undoOnReject: true })).error, undefined, 'not the fault of a later change');
   t.is((await wait(null)).error?.message, '1 router rejected an earlier change of the service web');
+
+  const { http } = await api.request('status.get', {}, { node: 'leader' });
+  const metrics = await (await fetch(`http://${http}/metrics`)).text();
+  t.regex(metrics, /^quorate_router_reports\{.*state="rejected"\} 1$/m);
+  t.regex(metrics, /^quorate_router_reports\{.*state="received"\} 1$/m);
+  t.regex(metrics, /^quorate_router_rejections_total\S* 1$/m);
 
   await cluster.transfer();
   const rejections = await eventually(
