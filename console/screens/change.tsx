@@ -1,4 +1,4 @@
-import { entityYaml, type FieldChange, fieldChanges } from '../presentation/entity-document.js';
+import { entityYaml, type FieldChange, fieldChanges, inDetail } from '../presentation/entity-document.js';
 import { formatAge, plural } from '../presentation/format.js';
 import { textLines } from '../presentation/yaml.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
@@ -91,7 +91,7 @@ function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): re
     ];
   }
   if (document === null) return [];
-  const changes = fieldChanges(base, document);
+  const changes = inDetail(fieldChanges(base, document));
   return [
     [
       { text: ` ${plural(changes.length, 'field')}`, tone: 'strong' },

@@ -135,7 +135,7 @@ function Screen({ state }: { readonly state: State }) {
     case 'attention':
       return <Attention mends={mendsOf(state)} />;
     case 'new-controller':
-      return <NewController facts={state} />;
+      return <NewController facts={state} replaces={place.replaces} />;
     case 'metrics':
       return <Metrics facts={state} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
     case 'backups':

@@ -9,10 +9,16 @@ import type { Spans } from './components/line.js';
 import { useViewport } from './components/viewport.js';
 import { sentenceLines, TextScreen } from './text.js';
 
-export function NewController({ facts }: { readonly facts: Facts }) {
+interface NewControllerProps {
+  readonly facts: Facts;
+  /** The member whose place the new controller takes. */
+  readonly replaces: string | null;
+}
+
+export function NewController({ facts, replaces }: NewControllerProps) {
   const { width } = useViewport();
-  const title = headingSpans({ title: 'Add a controller', width });
-  return <TextScreen lines={[title, ...stepLines(facts, width)]} />;
+  const title = headingSpans({ title: replaces === null ? 'Add a controller' : `Replace ${replaces}`, width });
+  return <TextScreen lines={[title, ...stepLines(facts, replaces, width)]} />;
 }
 
 /** The command for a cluster that was set up by hand, with the connection that the leader uses. */
@@ -28,16 +34,24 @@ function startByHand(facts: Facts): string {
 }
 
 /** The console cannot start a process on another machine, so it shows the commands. */
-function stepLines(facts: Facts, width: number): readonly Spans[] {
+function stepLines(facts: Facts, replaces: string | null, width: number): readonly Spans[] {
   const rows = membersOf(facts);
   const blank = rows.filter(mayJoin);
-  const dead = rows.filter((row) => row.membership !== 'none' && row.silent);
+  const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` --replaces ${replaces}`}`;
   const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
   const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
+  const last =
+    replaces === null
+      ? [...text('4. Join it as a voter:'), ...command(`:join ${id}`)]
+      : [
+          ...text(`4. Replace ${replaces} here, and then revoke its key in a shell:`),
+          ...command(`:replace ${replaces} ${id}`),
+          ...command(`quorate deploy remove ${replaces}`),
+        ];
   return [
-    ...text('1. In the folder where you ran `quorate deploy plan`, make and copy a bundle:'),
-    ...command('quorate deploy add ADDRESS --no-wait'),
+    ...text('1. Where you ran `quorate deploy plan`, make a bundle and copy it:'),
+    ...command(`${add} --no-wait`),
     ...command('scp quorate-auth/bundles/ID.bundle root@ADDRESS:'),
     ...text('2. On the new host, as root:'),
     ...command('quorate deploy install ID.bundle'),
@@ -45,12 +59,7 @@ function stepLines(facts: Facts, width: number): readonly Spans[] {
     ...(blank.length === 0
       ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
       : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
-    ...dead.flatMap((row) => [
-      ...text(`4. If ${row.id} is lost for good, replace it:`),
-      ...command(`:replace ${row.id} ${id}`),
-    ]),
-    ...text(dead.length === 0 ? '4. Join it as a voter:' : 'Or join it as a further voter:'),
-    ...command(`:join ${id}`),
+    ...last,
     [],
     ...text(
       'In a cluster that was set up by hand, skip 1 and 2, and start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',

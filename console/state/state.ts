@@ -198,7 +198,8 @@ export type Place =
   | { readonly screen: 'operations' }
   | { readonly screen: 'operation'; readonly id: string }
   | { readonly screen: 'attention' }
-  | { readonly screen: 'new-controller' }
+  /** How to set up a host, in addition to the members or in place of one. */
+  | { readonly screen: 'new-controller'; readonly replaces: string | null }
   | { readonly screen: 'metrics' }
   | { readonly screen: 'backups' }
   | { readonly screen: 'snapshot'; readonly id: string }

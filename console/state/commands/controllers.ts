@@ -24,12 +24,12 @@ export function controllerCommands(state: State): readonly Command[] {
   const offers = offersOf(state).map(({ id, title, words, blocked, parameters }) =>
     changing(id, title, words, blocked, (now) => beginWorkflow(now, parameters)),
   );
-  const openNew = (now: State) => open(now, { screen: 'new-controller' });
-  const add = plain('add controller', 'Add a controller: show how', 'new join voter', openNew);
+  const openNew = (replaces: string | null) => (now: State) => open(now, { screen: 'new-controller', replaces });
+  const add = plain('add controller', 'Add a controller: show how', 'new join voter', openNew(null));
   const replacements = rows
     .filter(({ membership }) => membership !== 'none' && !rows.some(mayJoin))
     .map(({ id }) =>
-      plain(`replace ${id}`, `Replace ${id} with a new controller: show how`, 'exchange dead damaged', openNew),
+      plain(`replace ${id}`, `Replace ${id} with a new controller: show how`, 'exchange dead damaged', openNew(id)),
     );
   return [...details, ...offers, ...replacements, add];
 }

@@ -1,7 +1,9 @@
 /** Every action of the console's palette also exists on the command line. */
 import test from 'ava';
-import { commands } from '../../../console/cli/commands/index.js';
+import { commands, root } from '../../../console/cli/commands/index.js';
 import { commandsOf } from '../../../console/state/commands/index.js';
+import { parseLine } from '../../../console/cli/commands/parse.js';
+import { frameOf } from './frame.js';
 import { size } from './fixtures.js';
 import { scenes } from './scenes.js';
 
@@ -52,6 +54,18 @@ const ofTheScreens = [
   ],
   ...['member', 'actions', 'mend', 'help', 'sort', 'column', 'pause', 'clear', 'theme', 'lock', 'unlock', 'quit'],
 ];
+
+test('the screens for a new controller show commands that the program accepts', (t) => {
+  const frames = ['new-controller', 'new-controller-replacing'].map((name) => {
+    const state = scenes[name]?.({ columns: 200, rows: 60 });
+    return state === undefined ? '' : frameOf(state);
+  });
+  const lines = [...frames.join('\n').matchAll(/^ +quorate (.*\S)/gmu)].map(([, line = '']) => line.split(' '));
+  t.deepEqual(
+    lines.map((words) => parseLine(words, root, commands).command.path.join(' ')),
+    ['deploy add', 'deploy install', 'node', 'deploy add', 'deploy install', 'deploy remove', 'node'],
+  );
+});
 
 test('whatever the palette offers beside getting about has a command of its own', (t) => {
   const offered = new Set(

@@ -47,7 +47,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await command(terminal, 'model config');
   await terminal.waitForText(/web +proxy\.v1/u, waitMs);
   await terminal.sendKeys('e');
-  await terminal.waitForText('Type web to change it', waitMs);
+  t.regex(await terminal.waitForText('Type web to change it', waitMs), /spec\.data\.zone\s+- old\s+\+ new/u);
   await terminal.type('web');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('Press f to follow', waitMs);

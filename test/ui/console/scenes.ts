@@ -340,6 +340,8 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'member-menu-silent': (size) => stateAfter(degradedState(size), ...keys('2', 'j', 'j', 'a')),
   'new-controller': (size) =>
     stateAfter(degradedState(size), ...keys(':'), ...typing('add controller'), ...keys('enter')),
+  'new-controller-replacing': (size) =>
+    stateAfter(healthyState(size), ...keys(':'), ...typing('replace n3'), ...keys('enter')),
   'read-only': (size) =>
     stateAfter(degradedState(size), { type: 'access', readOnly: true }, ...keys('2', 'j', 'j', 'a')),
   operations: (size) =>
