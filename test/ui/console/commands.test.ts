@@ -1,10 +1,10 @@
 /** Every action of the console's palette also exists on the command line. */
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
-import { commandsOf } from '../../../console/state/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
-import { frameOf } from './frame.js';
+import { commandsOf } from '../../../console/state/commands/index.js';
 import { size } from './fixtures.js';
+import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
 /** By the first word of what is typed into the palette. */
