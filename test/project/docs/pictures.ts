@@ -45,6 +45,8 @@ export async function takePictures(): Promise<void> {
     await terminal.waitForText('5 of 5 online', patienceMs);
     await sleep(loadMs);
     pace.pauseMs = 3_000;
+    // On a busy machine, n2 may have been elected already.
+    if ((await cluster.leader()) === 'n2') await cluster.transfer('n1');
     await cluster.transfer('n2');
     await cluster.restart('edge-osaka-1');
     await eventually(() => allInSync(cluster.api), { what: 'all routers to be in sync', timeoutMs: patienceMs });
