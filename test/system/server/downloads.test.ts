@@ -1,0 +1,43 @@
+/** A snapshot whose reader is gone does not stay on the controller's disk. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import test from 'ava';
+import { downloadIdleMsMax, SnapshotDownloads } from '../../../node/server/backups/downloads.js';
+import type { SnapshotFile } from '../../../node/storage/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+test('a download is deleted after a minute without a read, and each read gives it another minute', async (t) => {
+  let nowMs = 0;
+  let written = '';
+  const timers = new Map<() => void, number>();
+  const pass = (ms: number): void => {
+    nowMs += ms;
+    for (const [call, atMs] of timers) if (atMs <= nowMs && timers.delete(call)) call();
+  };
+  const downloads = new SnapshotDownloads({
+    dataDirectory: temporaryDirectory('downloads'),
+    clock: {
+      after(delayMs, call) {
+        timers.set(call, nowMs + delayMs);
+        return () => timers.delete(call);
+      },
+    },
+    storage: {
+      async createSnapshot(path = '') {
+        mkdirSync(dirname(path));
+        writeFileSync(path, 'abc');
+        written = path;
+        return { path, sizeBytes: 3, sha256: '', manifest: { meta: {} } } as SnapshotFile;
+      },
+      readSnapshotChunk: () => Buffer.from('a'),
+    },
+  });
+  const { id } = await downloads.open('a-request');
+  pass(downloadIdleMsMax - 1);
+  downloads.read({ id, offset: 0 });
+  pass(downloadIdleMsMax - 1);
+  t.true(existsSync(written));
+  pass(1);
+  t.false(existsSync(written));
+  t.throws(() => downloads.read({ id, offset: 1 }), { code: 'not-found' });
+});
