@@ -152,7 +152,7 @@ export const errorTable = {
   ),
   'change-rejected': entry(
     'The change was written, but at least one router rejected it.',
-    'Remove the cause on the router, correct the entity, or take the change back with `quorate model undo`.',
+    'Remove the cause on the router, correct the entity, or take the change back with `quorate model undo CHANGE`.',
   ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',

@@ -22,7 +22,7 @@ export const routerLogCodes = {
   },
   'router.change.rejected': {
     meaning: 'The apply handler of the program rejected a change. The controllers are told, and it is offered again.',
-    remedy: 'Remove the cause that the line names, or take the change back with `quorate model undo`.',
+    remedy: 'Remove the cause that the line names, or take the change back with `quorate model undo CHANGE`.',
   },
   'router.model.ignored': {
     meaning:
@@ -35,7 +35,7 @@ export const routerLogCodes = {
   },
   'router.model.kept': {
     meaning: 'A new timeline took entities or versions away, so the router kept its previous model in a file.',
-    remedy: 'Do nothing after an intended restore. To get the entities back, give that file to `quorate import`.',
+    remedy: 'Do nothing after an intended restore. To get the entities back, give that file to `quorate import FILE`.',
   },
   'router.hello.refused': {
     meaning:

@@ -182,7 +182,7 @@ function planOf(stored: Plan | null, given: Given): Plan {
   if (given.hosts === undefined || isDeepStrictEqual(given.hosts.toSorted(), addresses.toSorted())) return stored;
   throw new QuorateError('already-exists', `the cluster is planned for ${addresses.join(', ')}`, {
     remedy:
-      'Change its hosts with `quorate deploy add` and `quorate deploy remove`. If no host is installed yet, delete the folder and plan again.',
+      'Change its hosts with `quorate deploy add ADDRESS` and `quorate deploy remove ID`. If no host is installed yet, delete the folder and plan again.',
   });
 }
 
