@@ -1,5 +1,6 @@
 /** Static keys: makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,21 +35,20 @@ export async function changeAndReload(
   now: number,
 ): Promise<Applied> {
   const { store } = access;
-  const probeFile = join(store.directory, 'probe.seed');
+  // Holds the seed of the last probe, and the hash of the accounts that it was made for.
+  const probeFile = join(store.directory, 'probe');
   let seed = '';
   let isUnchanged = false;
   const changed = await store.change(now, (held) => {
     const made = withoutExpired(make(held), now);
-    seed = existsSync(probeFile) ? readTextFile(probeFile).trim() : '';
+    const [lastSeed = '', hash] = existsSync(probeFile) ? readTextFile(probeFile).split('\n') : [];
     // Keep the probe of unchanged accounts, so that a copy by hand can be tested afterwards.
-    const isLastProbe = publicKeyOf(seed) === held.probeKeys?.at(-1);
-    const written = join(store.natsFolder, fileNames.accounts);
-    isUnchanged = isLastProbe && existsSync(written) && accountsConfiguration(made) === readTextFile(written);
+    isUnchanged = hash === hashOfAccounts(made);
+    seed = isUnchanged ? lastSeed : createKeyPair().seed;
     if (isUnchanged) return made;
-    const probe = createKeyPair();
-    seed = probe.seed;
-    store.write(probeFile, `${seed}\n`);
-    return withProbe(made, probe.publicKey);
+    const probed = withProbe(made, publicKeyOf(seed) ?? '');
+    store.write(probeFile, `${seed}\n${hashOfAccounts(probed)}\n`);
+    return probed;
   });
   return await store.withTemporaryFile(seed, async (nkeySeedFile) => {
     const done = await reload(store, changed);
@@ -72,6 +72,10 @@ export async function changeAndReload(
       await sleep(effectPollMs);
     }
   });
+}
+
+function hashOfAccounts(deployment: Deployment): string {
+  return createHash('sha256').update(accountsConfiguration(deployment)).digest('hex');
 }
 
 const copiedByHand: Reload = { done: true, sentence: 'the accounts were copied by hand' };

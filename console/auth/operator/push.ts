@@ -89,11 +89,13 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
         }),
       ),
     );
+    const isPartial = first !== null && servers.length < changed.hosts.length;
+    const others = isPartial ? await askOthers(first, await connections, changed) : [];
     const answered = await leaves;
     const ofLeaves = (wanted.leaves ?? []).map(
       (leaf): ServerEffect => ({ server: `leaf ${leaf}`, state: answered.includes(leaf) ? 'applied' : 'away' }),
     );
-    return appliedOf(first !== null, [...tested, ...ofLeaves]);
+    return appliedOf(first !== null, [...tested, ...others, ...ofLeaves]);
   } finally {
     await Promise.all((await connections).map((each) => each?.close()));
   }
@@ -198,6 +200,38 @@ async function test(
     if (attempt === 2) await send(connection, accountJwt, []);
     await sleep(effectPollMs);
   }
+}
+
+const loadedSchema = z.object({ server: z.object({ name: z.string() }), data: z.object({ jwt: z.string() }) });
+
+/**
+ * Through a tunnel, only some servers can be tested. The others say which JWT of the account they have in use, which is not the
+ * same as having stored it. One that does not answer has no name here.
+ */
+async function askOthers(
+  connection: NatsConnection,
+  tested: readonly (NatsConnection | null)[],
+  { hosts, trust }: OperatorDeployment,
+): Promise<readonly ServerEffect[]> {
+  const testedNames = new Set(tested.map((each) => each?.info?.server_name));
+  const expected = hosts.length - tested.length;
+  const states = new Map<string, ServerEffect['state']>();
+  const deadline = performance.now() + effectMaxMs;
+  for (;;) {
+    for (const answer of await gather(connection, `$SYS.REQ.ACCOUNT.${trust.account}.INFO`, '')) {
+      const said = loadedSchema.safeParse(parseJson(answer)).data;
+      if (said !== undefined && !testedNames.has(said.server.name))
+        states.set(said.server.name, said.data.jwt === trust.accountJwt ? 'applied' : 'outdated');
+    }
+    const isComplete = states.size >= expected && ![...states.values()].includes('outdated');
+    if (isComplete || performance.now() > deadline) break;
+    await sleep(effectPollMs);
+  }
+  const silent = Array.from(
+    { length: Math.max(0, expected - states.size) },
+    (): ServerEffect => ({ server: 'a server that --nats does not name', state: 'away' }),
+  );
+  return [...[...states].map(([server, state]) => ({ server, state })), ...silent];
 }
 
 const connectionsPageMax = 256;

@@ -1,114 +1,36 @@
-/**
- * Operator mode from the command line: three clustered nats-servers, three controllers, routers and a leaf node.
- * QUORATE_TEST_NATS_SERVER names another nats-server to try.
- */
+/** Operator mode from the command line: keys of operators, controllers, routers and leaf nodes on real servers. */
 import { randomUUID } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import { setHosts } from '../../../console/auth/operator/index.js';
 import { createApiClient } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
-import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { formatCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
+import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { keyTag } from '../../../messaging/revocation.js';
 import { endpointFileName, writeEndpointFile } from '../../../messaging/router/endpoint-file.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
-import { freePorts, hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
+import { freePorts, hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually, within } from '../../support/wait.js';
+import {
+  accepted,
+  copyOf,
+  disconnected,
+  enrol,
+  ids,
+  refused,
+  tokenFor,
+  trials,
+  viewOf,
+  world,
+} from './operator-world.js';
 
 const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
 const seedPattern = /\bS[UAO][A-Z2-7]{56}\b/;
-const ids = ['ctrl1', 'ctrl2', 'ctrl3'];
-
-async function startWorld() {
-  const servers = await startOperatorServers('demo', 3, process.env['QUORATE_TEST_NATS_SERVER']);
-  const { store, urls } = servers;
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
-  const common = ['--nats', urls.join(','), '--cluster', 'demo', '--tls-ca', store.authorityFile];
-  await auth('add', 'operator', 'alice', '--access', 'admin');
-  const credsOf = (id: string): string => path.join(hostsFolder, id, 'controller.creds');
-  const hostsFolder = temporaryDirectory('hosts');
-  for (const id of ids) {
-    await auth('add', 'controller', id);
-    mkdirSync(path.dirname(credsOf(id)));
-    copyFileSync(store.credsFile({ role: 'controller', name: id }), credsOf(id));
-  }
-  const controllers = await Promise.all(
-    ids.map((id) =>
-      startQuorate([
-        ...['node', '--id', id, '--data-dir', temporaryDirectory(id), '--creds-file', credsOf(id), ...common],
-        ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
-        ...['--election-timeout', '1s', ...(id === 'ctrl1' ? ['--bootstrap'] : [])],
-      ]),
-    ),
-  );
-  const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
-  const alice = (...args: readonly string[]) =>
-    callQuorate([...args, ...common, '--as', 'alice', '--creds-file', aliceFile]);
-  const connect = (credsFile: string, at = urls, inbox?: string) =>
-    openConnection({ servers: at, name: 'test', credsFile, tls: { caFile: store.authorityFile }, inbox });
-  const connection = await connect(aliceFile, urls.slice(0, 1), subjectsOf('demo').inbox('operator', 'alice'));
-  const client = createApiClient({ connection, cluster: 'demo', from: 'alice', timeoutMs: 30_000 });
-  await eventually(async () => (await client.collectStatus(300)).length === 3, {
-    what: 'the controllers',
-    timeoutMs: 90_000,
-  });
-  for (const id of ids.slice(1)) {
-    const joined = await alice('members', 'join', id, '--yes', '--timeout', '60s');
-    if (joined.code !== 0) throw new Error(joined.stderr);
-  }
-  return { ...servers, auth, alice, client, connect, controllers, credsOf };
-}
-let started: ReturnType<typeof startWorld> | undefined;
-const world = () => (started ??= startWorld());
-
-/** What each server says to a key. */
-async function trials(credsFile: string, servers?: readonly string[]): Promise<readonly string[]> {
-  const { connect, urls } = await world();
-  const tryOn = (url: string) =>
-    connect(credsFile, [url]).then(
-      (connection) => connection.close().then(() => 'accepted'),
-      (error: unknown) => toQuorateError(error).code,
-    );
-  return Promise.all((servers ?? urls).map(tryOn));
-}
-const accepted = ['accepted', 'accepted', 'accepted'];
-const refused = ['nats-refused', 'nats-refused', 'nats-refused'];
-
-function copyOf(file: string): string {
-  const copy = path.join(temporaryDirectory('copy'), 'key.creds');
-  copyFileSync(file, copy);
-  return copy;
-}
-
-async function disconnected(connection: NatsConnection): Promise<void> {
-  for await (const { type } of connection.status()) if (type === 'disconnect') break;
-  await connection.close();
-}
-
-async function tokenFor(router: string): Promise<string> {
-  const { stdout, stderr, code } = await (await world()).auth('enrol', 'router', router);
-  if (code !== 0) throw new Error(stderr);
-  return stdout.trim();
-}
-
-async function enrol(token: string, directory = temporaryDirectory('router')) {
-  const result = await callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
-  return {
-    ...result,
-    directory,
-    creds: path.join(directory, 'router.creds'),
-    config: path.join(directory, 'quorate.yaml'),
-  };
-}
-
-async function viewOf(router: string) {
-  return (await (await world()).client.request('routers.list', {})).routers.find(({ id }) => id === router);
-}
 
 test('an added key works at once, and a revoked one is cut off on every server', async (t) => {
   t.timeout(240_000);
@@ -120,6 +42,10 @@ test('an added key works at once, and a revoked one is cut off on every server',
   t.like(JSON.parse(revoked.stdout), { seen: true, servers: urls.map((server) => ({ server, state: 'applied' })) });
   t.deepEqual(await trials(bob), refused);
   await within(Promise.all(cutOff), 'the connections to end');
+  const { publicKey, seed } = createKeyPair();
+  const added = await auth('add', 'operator', 'eve', '--public-key', publicKey, '--json');
+  writeSecretFile(bob, formatCreds({ jwt: readFileSync(JSON.parse(added.stdout).jwtFile, 'utf8').trim(), seed }));
+  t.deepEqual(await trials(bob), accepted, 'a key that was made elsewhere');
   t.regex((await auth('revoke', 'operator', 'nobody')).stderr, /not-found/);
 });
 
@@ -133,9 +59,11 @@ test('a server that is away is named, there is no tick, and it takes the revocat
   t.is(first.code, 1);
   t.notRegex(first.stdout, /✔/);
   t.true(first.stdout.includes(`in effect on 2 of 3 servers; away: ${urls[2]}`), first.stdout);
+  const throughOne = () => auth('revoke', 'operator', 'carol', '--nats', urls[0] ?? '');
+  t.regex((await throughOne()).stdout, /^▲.*\n.*in effect on 2 of 3 servers/);
   await start('127.0.0.3');
   await eventually(async () => (await trials(carol))[2] === 'nats-refused', { what: 'the server to hear the others' });
-  t.regex((await auth('revoke', 'operator', 'carol')).stdout, /^✔ operator carol is revoked/);
+  t.regex((await throughOne()).stdout, /^✔ operator carol is revoked\n.*tested on 3 servers/);
 });
 
 test('a push from an older copy of the folder takes no revocation back', async (t) => {
@@ -296,8 +224,10 @@ test('a leaf node carries its routers and nothing else, hears revocations, and a
     },
   );
   await router.stop();
-  t.is((await auth('revoke', 'leaf', 'site1', '--json')).code, 0);
+  t.regex((await auth('leaf', 'site1', '--routers', 'edge-9')).stdout, /--drop-old/);
+  t.is((await auth('leaf', 'site1', '--drop-old', '--json')).code, 0);
   await leaf.waitForLog(/Authentication Revoked/);
+  t.is((await auth('revoke', 'leaf', 'site1', '--json')).code, 0);
   await leaf.stop();
 });
 

@@ -34,6 +34,12 @@ async function startWorld() {
     hosts.map((host) => {
       const folder = path.join(root, host);
       cpSync(store.natsFolder, folder, { recursive: true });
+      // The registrar of the releases could not ask controllers.
+      const accounts = path.join(folder, 'accounts.conf');
+      writeFileSync(
+        accounts,
+        readFileSync(accounts, 'utf8').replaceAll(/registrar\.(status|key)\./g, 'registrar.none.'),
+      );
       const file = path.join(folder, 'nats-server.conf');
       const text = readFileSync(file, 'utf8')
         .replaceAll('/NATS', folder)
@@ -77,6 +83,12 @@ const world = () => (started ??= startWorld());
 const enrol = (token: string, directory: string) =>
   callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
 
+test('the checks see the cluster although the servers have the accounts of an earlier release', async (t) => {
+  t.timeout(180_000);
+  const { auth } = await world();
+  t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
+});
+
 test('without a reload command, each step of an enrolment says what to copy; with one, it just works', async (t) => {
   t.timeout(180_000);
   const { auth, store, reloadOf } = await world();
@@ -94,6 +106,7 @@ test('without a reload command, each step of an enrolment says what to copy; wit
   t.regex((await enrol(made.stdout, directory)).stderr, /has not reached the servers/);
   await copy();
   t.regex((await enrol(made.stdout, directory)).stderr, /do not have it yet[\s\S]*accounts\.conf/);
+  t.regex((await auth('push')).stdout, /^▲/, 'the registrar has changed the accounts since the last test');
   await copy();
   t.is((await enrol(made.stdout, directory)).code, 0);
 

@@ -1,0 +1,103 @@
+/**
+ * Three clustered nats-servers in operator mode with three controllers, started at the first use, and what tests do with them.
+ * QUORATE_TEST_NATS_SERVER names another nats-server to try.
+ */
+import { copyFileSync, mkdirSync } from 'node:fs';
+import path from 'node:path';
+import { createApiClient } from '../../../messaging/api-client.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { callQuorate } from '../../support/cli.js';
+import { startOperatorServers } from '../../support/operator-mode.js';
+import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+export const ids = ['ctrl1', 'ctrl2', 'ctrl3'];
+
+async function startWorld() {
+  const servers = await startOperatorServers('demo', 3, process.env['QUORATE_TEST_NATS_SERVER']);
+  const { store, urls } = servers;
+  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const common = ['--nats', urls.join(','), '--cluster', 'demo', '--tls-ca', store.authorityFile];
+  await auth('add', 'operator', 'alice', '--access', 'admin');
+  const credsOf = (id: string): string => path.join(hostsFolder, id, 'controller.creds');
+  const hostsFolder = temporaryDirectory('hosts');
+  for (const id of ids) {
+    await auth('add', 'controller', id);
+    mkdirSync(path.dirname(credsOf(id)));
+    copyFileSync(store.credsFile({ role: 'controller', name: id }), credsOf(id));
+  }
+  const controllers = await Promise.all(
+    ids.map((id) =>
+      startQuorate([
+        ...['node', '--id', id, '--data-dir', temporaryDirectory(id), '--creds-file', credsOf(id), ...common],
+        ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
+        ...['--election-timeout', '1s', ...(id === 'ctrl1' ? ['--bootstrap'] : [])],
+      ]),
+    ),
+  );
+  const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
+  const alice = (...args: readonly string[]) =>
+    callQuorate([...args, ...common, '--as', 'alice', '--creds-file', aliceFile]);
+  const connect = (credsFile: string, at = urls, inbox?: string) =>
+    openConnection({ servers: at, name: 'test', credsFile, tls: { caFile: store.authorityFile }, inbox });
+  const connection = await connect(aliceFile, urls.slice(0, 1), subjectsOf('demo').inbox('operator', 'alice'));
+  const client = createApiClient({ connection, cluster: 'demo', from: 'alice', timeoutMs: 30_000 });
+  await eventually(async () => (await client.collectStatus(300)).length === 3, {
+    what: 'the controllers',
+    timeoutMs: 90_000,
+  });
+  for (const id of ids.slice(1)) {
+    const joined = await alice('members', 'join', id, '--yes', '--timeout', '60s');
+    if (joined.code !== 0) throw new Error(joined.stderr);
+  }
+  return { ...servers, auth, alice, client, connect, controllers, credsOf };
+}
+let started: ReturnType<typeof startWorld> | undefined;
+export const world = () => (started ??= startWorld());
+
+/** What each server says to a key. */
+export async function trials(credsFile: string, servers?: readonly string[]): Promise<readonly string[]> {
+  const { connect, urls } = await world();
+  const tryOn = (url: string) =>
+    connect(credsFile, [url]).then(
+      (connection) => connection.close().then(() => 'accepted'),
+      (error: unknown) => toQuorateError(error).code,
+    );
+  return Promise.all((servers ?? urls).map(tryOn));
+}
+export const accepted = ['accepted', 'accepted', 'accepted'];
+export const refused = ['nats-refused', 'nats-refused', 'nats-refused'];
+
+export function copyOf(file: string): string {
+  const copy = path.join(temporaryDirectory('copy'), 'key.creds');
+  copyFileSync(file, copy);
+  return copy;
+}
+
+export async function disconnected(connection: NatsConnection): Promise<void> {
+  for await (const { type } of connection.status()) if (type === 'disconnect') break;
+  await connection.close();
+}
+
+export async function tokenFor(router: string): Promise<string> {
+  const { stdout, stderr, code } = await (await world()).auth('enrol', 'router', router);
+  if (code !== 0) throw new Error(stderr);
+  return stdout.trim();
+}
+
+export async function enrol(token: string, directory = temporaryDirectory('router')) {
+  const result = await callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
+  return {
+    ...result,
+    directory,
+    creds: path.join(directory, 'router.creds'),
+    config: path.join(directory, 'quorate.yaml'),
+  };
+}
+
+export async function viewOf(router: string) {
+  return (await (await world()).client.request('routers.list', {})).routers.find(({ id }) => id === router);
+}
