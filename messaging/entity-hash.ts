@@ -44,16 +44,19 @@ export function entitiesSha256(entities: readonly Entity[]): string {
   return hash.digest();
 }
 
-/** JSON with sorted keys and nothing that is undefined. */
+/**
+ * The canonical JSON of RFC 8785: keys sorted by UTF-16 code unit, no white space, and numbers and texts as ECMAScript writes them.
+ * Fields that are undefined are left out.
+ */
 export function canonicalJson(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`;
-  if (typeof value === 'object' && value !== null) {
-    const fields = Object.entries(value)
-      .filter(([, each]) => each !== undefined)
-      .sort(([a], [b]) => compare(a, b));
-    return `{${fields.map(([key, each]) => `${JSON.stringify(key)}:${canonicalJson(each)}`).join(',')}}`;
+  let fields = '';
+  for (const key of Object.keys(value).sort(compare)) {
+    const each: unknown = (value as Readonly<Record<string, unknown>>)[key];
+    if (each !== undefined) fields += `${fields === '' ? '' : ','}${JSON.stringify(key)}:${canonicalJson(each)}`;
   }
-  return JSON.stringify(value) ?? 'null';
+  return `{${fields}}`;
 }
 
 /** Compares by UTF-16 code unit: for ASCII the same order as SQLite's `BINARY`. */

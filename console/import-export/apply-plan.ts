@@ -1,13 +1,14 @@
 /** Finds the writes that make the model what the files say. Pure. */
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
-import type { Spec } from '../../messaging/kinds/index.js';
+import { findKind, type Spec } from '../../messaging/kinds/index.js';
 import { revokedTag } from '../../messaging/revocation.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import { policySides } from '../../messaging/selection.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
 import { type FieldChange, fieldChanges } from '../presentation/entity-document.js';
 import { atPlace, type EntityRules } from './entity-rules.js';
+import { hasKeyTags } from './key-tags.js';
 import { idFromName } from './made-id.js';
 import type { Manifest } from './manifests.js';
 import { byReferences, merged, Planner } from './planner.js';
@@ -131,7 +132,7 @@ class ApplyPlanning {
     const tags = this.#inSet(Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]));
     const spec = this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) });
     const fields = fieldChanges(
-      { name: held.name, tags: held.tags, spec: withoutEmptyConfigs(held.spec) },
+      { name: held.name, tags: held.tags, spec: comparedFields(held, spec) },
       { name, tags, spec },
     );
     if (fields.length === 0) return null;
@@ -184,10 +185,12 @@ class ApplyPlanning {
     const surplus = this.#planner
       .all()
       .filter((each) => each.tags[applySetTag] === set && !this.#described.has(keyOf(each)));
-    // Controllers accept a router that the model does not know, so deleting a revoked one would let it in again.
-    for (const { name } of surplus.filter(isRevoked))
-      this.#notes.push(`the router ${name} is not deleted, because its entity keeps its revoked key out`);
-    const deleted = surplus.filter((each) => !isRevoked(each)).sort((a, b) => byReferences(b.kind, a.kind));
+    // Controllers accept a router that the model does not know, so deleting one would neither end its keys nor keep it revoked.
+    for (const { id, name } of surplus.filter(hasKeyTags))
+      this.#notes.push(
+        `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${id}`,
+      );
+    const deleted = surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
     try {
       this.#planner.deleteAll(deleted);
     } catch (error) {
@@ -199,6 +202,14 @@ class ApplyPlanning {
 
 function isRevoked({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
   return kind === 'router' && revokedTag in tags;
+}
+
+/** A leader of a newer version fills in fields whose defaults this version does not know. They count only if the file has them. */
+function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
+  const known = findKind(kind)?.fields ?? {};
+  return Object.fromEntries(
+    Object.entries(withoutEmptyConfigs(spec)).filter(([field]) => field in known || field in wanted),
+  );
 }
 
 /** An empty list of configs means the same as none. */

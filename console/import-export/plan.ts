@@ -8,6 +8,7 @@ import { usesConfigs } from '../../messaging/kinds/config.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { type EntityRules, referencesOf } from './entity-rules.js';
 import { invalidImport } from './invalid-import.js';
+import { withoutKeyTags } from './key-tags.js';
 import { byReferences, Planner } from './planner.js';
 import type { AnySource, Remark, Wanted } from './source.js';
 
@@ -246,13 +247,14 @@ export async function missingAfter(
 }
 
 /** Whether the existing entity equals the wanted one, which has the same id. */
-export function isSame({ entity, name, tags, spec }: Wanted, held: Entity): boolean {
+export function isSame({ entity, kind, name, tags, spec }: Wanted, held: Entity): boolean {
   const hasSameStamps =
     entity === null ||
     (entity.version === held.version && entity.createdAt === held.createdAt && entity.updatedAt === held.updatedAt);
   // Compare only the given fields: the existing entity also has defaults, and perhaps fields from a newer version.
   const hasSameFields = Object.keys(spec).every((field) => isSameJson(spec[field], held.spec[field]));
-  return hasSameStamps && name === held.name && isSameJson(tags, held.tags) && hasSameFields;
+  const hasSameTags = isSameJson(withoutKeyTags(kind, tags), withoutKeyTags(kind, held.tags));
+  return hasSameStamps && name === held.name && hasSameTags && hasSameFields;
 }
 
 /** Equal values mostly have their keys in the same order, which is much faster to compare. */

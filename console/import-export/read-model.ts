@@ -80,12 +80,18 @@ export async function* pagesOf(
   signal: AbortSignal | undefined,
   limit = pageSizeDefault,
 ): AsyncGenerator<ApiResult<'model.list'>> {
-  for (let after: string | undefined, more = true; more; ) {
+  const ask = (after: string | undefined): Promise<ApiResult<'model.list'>> => {
     signal?.throwIfAborted();
-    const page = await client.request('model.list', { kind, after, limit }, { signal, timeoutMs: pagePatienceMs });
+    const asking = client.request('model.list', { kind, after, limit }, { signal, timeoutMs: pagePatienceMs });
+    // The caller may stop before it takes this page.
+    asking.catch(() => undefined);
+    return asking;
+  };
+  // The leader reads the next page while the caller works on this one.
+  for (let next: ReturnType<typeof ask> | null = ask(undefined); next !== null; ) {
+    const page: ApiResult<'model.list'> = await next;
+    next = page.more ? ask(page.entities.at(-1)?.id) : null;
     yield page;
-    after = page.entities.at(-1)?.id;
-    more = page.more;
   }
 }
 

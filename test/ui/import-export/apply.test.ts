@@ -145,6 +145,21 @@ test.serial('a revoked router is neither enabled nor pruned, and prune leaves wh
   t.regex(pruned.stdout, /✔ 6 unchanged/);
 });
 
+test.serial("no file changes the record of a router's keys, and prune does not delete it", async (t) => {
+  write('keyed.csv', 'kind,name\nrouter,keyed\n');
+  write('older.yaml', 'kind: router\nid: keyed\nname: keyed\ntags: { quorate.key: OLD, quorate.token: null }');
+  write('other.csv', 'kind,name\nservice,other\n');
+  await run('apply -f keyed.csv --applyset keys');
+  await run('model update router keyed --tag quorate.key=NEW --tag quorate.token=T');
+  t.is((await run('diff -f keyed.csv')).code, 0);
+  t.regex((await run('apply -f older.yaml')).stdout, /✔ 1 unchanged/);
+  t.is((await run('model update -f older.yaml')).code, 0);
+  t.regex((await run('apply -f other.csv --applyset keys --prune --yes')).stderr, /quorate routers retire keyed/);
+  const { entity } = await json('model update router keyed --tag quorate.applyset-');
+  t.deepEqual(entity.tags, { 'quorate.key': 'NEW', 'quorate.token': 'T' });
+  t.like(await json('import keyed.csv --dry-run'), { there: { router: 1 }, leftOut: [] });
+});
+
 test.serial('an export of any format is applied without a change, and an edited one with it', async (t) => {
   for (const file of ['model.json', 'model.yaml', 'model.csv']) {
     await run(`export --file ${file}`);
@@ -153,7 +168,7 @@ test.serial('an export of any format is applied without a change, and an edited 
   }
   write('edited.json', (await run('export')).stdout.replace('"name":"foreign"', '"name":"renamed"'));
   t.regex((await run('apply -f edited.json')).stdout, /~ router foreign: name foreign -> renamed/);
-  t.regex((await run('apply -f edited.json')).stdout, /✔ 8 unchanged/);
+  t.regex((await run('apply -f edited.json')).stdout, /✔ 10 unchanged/);
   t.regex((await run('apply -f model.json')).stderr, /has version 2, not 1/);
   t.regex((await run('apply -f model.json --overwrite')).stdout, /✔ 1 updated/);
 });

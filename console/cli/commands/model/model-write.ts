@@ -4,6 +4,7 @@ import { toQuorateError } from '../../../../messaging/errors.js';
 import { nthRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
+import { withoutKeyTags } from '../../../import-export/key-tags.js';
 import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../presentation/entity-document.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
@@ -155,7 +156,8 @@ export const modelUpdateCommand = defineCommand({
       const ref = given.ref ?? each.id ?? each.name;
       if (ref === undefined)
         throw usageError(`which ${kind} is to be changed?`, 'Name it after the kind, or give its id in the file.');
-      const patch = { name: each.name, tags: each.tags && { ...each.tags }, spec: each.spec };
+      const tags = given.file === undefined ? each.tags : each.tags && withoutKeyTags(kind, each.tags);
+      const patch = { name: each.name, tags, spec: each.spec };
       return { kind, ref, version: given.version ?? each.version, patch };
     });
     return withSession(context, given, async ({ client }) => {

@@ -1,0 +1,16 @@
+/** The tags in which enrolment and revocation record a router's keys. A file may be older than they are, so it never changes them. */
+import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../messaging/revocation.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+
+const keyTags: readonly string[] = [keyTag, replacedKeysTag, tokenTag, revokedTag];
+
+export function hasKeyTags({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
+  return kind === 'router' && keyTags.some((tag) => tag in tags);
+}
+
+export function withoutKeyTags<Value>(
+  kind: string,
+  tags: Readonly<Record<string, Value>>,
+): Readonly<Record<string, Value>> {
+  return kind === 'router' ? Object.fromEntries(Object.entries(tags).filter(([tag]) => !keyTags.includes(tag))) : tags;
+}
