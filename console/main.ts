@@ -5,6 +5,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import path from 'node:path';
 import { restartWithHeapOptions } from './heap-options.js';
+import { importsLargeExport } from './import-export/large-export.js';
 import { isSupported } from './runtime.js';
 import { userFolder } from './user-folders.js';
 
@@ -27,7 +28,7 @@ function keepCompiledCode(): void {
 }
 
 if (isSupported(process.versions.node)) {
-  if (process.argv[2] === 'node') restartWithHeapOptions();
+  if (process.argv[2] === 'node' || importsLargeExport(process.argv.slice(2))) restartWithHeapOptions();
   keepCompiledCode();
   const { main } = await import('./cli/index.js');
   await main(process.argv.slice(2));

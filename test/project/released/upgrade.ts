@@ -8,6 +8,7 @@ import { quorateMain, runProcess } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 import { type Acknowledged, startLoad } from '../../system/e2e/load.js';
 import { olderBuildOf } from './older-build.js';
+import { checkOlderRouters } from './older-routers.js';
 
 const { from, schedules } = readOptions(
   {
@@ -141,4 +142,5 @@ async function real(dist: string): Promise<void> {
 
 const dist = olderBuildOf(from);
 if (schedules !== '0') simulated(dist);
+await checkOlderRouters(dist);
 await real(dist);
