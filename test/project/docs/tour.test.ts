@@ -21,6 +21,8 @@ function tourLines(): readonly string[] {
 interface Expectation {
   readonly line: RegExp;
   readonly see: RegExp;
+  /** Default 0. */
+  readonly status?: number;
   readonly confirm?: string;
   readonly interrupt?: RegExp;
 }
@@ -31,6 +33,8 @@ const expectations: readonly Expectation[] = [
   { line: /^quorate members$/, see: /ctrl\d .*leader/ },
   { line: /^sleep 3; quorate members$/, see: /Blank, may join: ctrl4/ },
   { line: /^quorate routers$/, see: /5 routers, 5 online, 5 in sync/ },
+  { line: /^quorate diff/, see: /~ config web-proxy: data\.listen 8080 -> 8443 +\(concerns 5 routers\)/, status: 1 },
+  { line: /^quorate apply/, see: /1 rejected \(router3: port 8443 is in use\)[\s\S]*Undone at r\d+@1/, status: 1 },
   { line: /model create/, see: /service web created/ },
   { line: /model get/, see: /kind: service/ },
   { line: /model update/, see: /service web updated/ },
@@ -79,7 +83,7 @@ runTour('every line of the tour does what the tour says', async (t) => {
   for (const line of tourLines()) {
     const expected = expectations.find((each) => each.line.test(line));
     const { status, shown } = await typeLine(terminal, line, number, expected);
-    t.is(status, 0, `${line}\n${shown}`);
+    t.is(status, expected?.status ?? 0, `${line}\n${shown}`);
     if (expected !== undefined) t.regex(shown, expected.see, line);
     number += 1;
     if (line.includes('--keep')) pids.push(...demoPids(home));

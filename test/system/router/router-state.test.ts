@@ -335,7 +335,7 @@ test('a report is asked for by several, and given once, soon, with the next hear
   ask();
   router.give({ input: 'disconnected' }).connected().answer(welcome);
   router.give({ input: 'timer', timer: 'heartbeat' });
-  t.false(router.all('heartbeat').at(-1)?.reports, 'whoever asked before the connection broke asks again');
+  t.is(router.all('heartbeat').at(-1)?.reports, null, 'whoever asked before the connection broke asks again');
 });
 
 test('without a connection nothing is sent', (t) => {
