@@ -102,8 +102,9 @@ test('the package holds what runs, what is read, and what it is made of, and not
   const allowed =
     /^(dist\/packed\/(.*\.js|package\.json)|dist\/messaging\/.*\.(js|d\.ts)|docs\/[a-z-]+\.md|docs\/pictures\/[a-z-]+\.svg|deploy\/.*|package\.json|sbom\.cdx\.json|README\.md|LICENSE|CHANGELOG\.md)$/;
   t.deepEqual(
-    files.filter((file) => !allowed.test(file) || /test(?!ing\.md$)|\.map$/.test(file)),
-    [],
+    files.filter((file) => !allowed.test(file) || /test(?!ing)|\.map$/.test(file)),
+    ['deploy/tcp-router/router.test.js'],
+    'of tests, only that of the example router',
   );
 
   // Sources are not in the package: a document that is names them as code.
