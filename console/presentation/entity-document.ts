@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { isJsonMap } from '../../messaging/kinds/document.js';
+import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
 import {
   type Entity,
   type EntityPatch,
@@ -136,6 +136,19 @@ export function fieldChanges(
 
 function differs({ before, after }: FieldChange): boolean {
   return (before === undefined) !== (after === undefined) || canonicalJson(before) !== canonicalJson(after);
+}
+
+const shownLengthMax = 160;
+const shownBeforeDifference = 20;
+
+/** Cuts the two texts of a change for one line, such that their first difference is shown. A config's value may have 64 KiB. */
+export function cutToDifference(before: string, after: string): readonly [string, string] {
+  let same = 0;
+  while (same < before.length && before[same] === after[same]) same += 1;
+  const from = same > shownLengthMax - shownBeforeDifference ? same - shownBeforeDifference : 0;
+  const cut = (text: string): string =>
+    `${from === 0 ? '' : '…'}${shortened(text.slice(from).toWellFormed(), shownLengthMax)}`;
+  return [cut(before), cut(after)];
 }
 
 /** For reading: a change within nested data is given by its path, such as `spec.data.targets.0.port`. */

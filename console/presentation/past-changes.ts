@@ -1,6 +1,6 @@
 /** Past changes of the model in words, for the command line and the console. */
 import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging/schemas/changes.js';
-import { type FieldChange, fieldChanges, inDetail } from './entity-document.js';
+import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './entity-document.js';
 import { plural } from './format.js';
 
 /** `240 routers, 1 service` */
@@ -53,7 +53,8 @@ function between(before: Content | null, after: Content | null): readonly FieldC
 export function fieldText({ field, before, after }: FieldChange): string {
   const name = field.replace(/^spec\./, '');
   if (after === undefined) return `${name} removed`;
-  return before === undefined ? `${name} ${valueText(after)}` : `${name} ${valueText(before)} → ${valueText(after)}`;
+  const [was, is] = cutToDifference(valueText(before), valueText(after));
+  return before === undefined ? `${name} ${is}` : `${name} ${was} → ${is}`;
 }
 
 /** Empty for a field that is not there. */

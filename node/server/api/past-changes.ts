@@ -20,6 +20,8 @@ export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 
 
 /** Indexes that are searched in one piece, which takes some milliseconds. */
 const pieceIndexes = 1_000;
+/** Rows that are read in one piece. The row of a config may have 128 KiB. */
+const pieceRows = 100;
 
 /** The changes that the journal holds, newest first. `before` and `after` are row indexes. */
 export async function* changesBack(
@@ -28,9 +30,11 @@ export async function* changesBack(
 ): AsyncGenerator<ChangeRow> {
   for (const span of spansOf(metaOf(journal))) {
     const end = Math.max(after, span.after) + 1;
-    for (let below = Math.min(before, span.through + 1); below > end; below -= pieceIndexes) {
-      const search = { before: below, after: Math.max(end, below - pieceIndexes) - 1, limit: pieceIndexes, ...texts };
-      yield* journal.changesBefore(search);
+    for (let below = Math.min(before, span.through + 1); below > end; ) {
+      const from = Math.max(end, below - pieceIndexes);
+      const rows = journal.changesBefore({ before: below, after: from - 1, limit: pieceRows, ...texts });
+      yield* rows;
+      below = rows[pieceRows - 1]?.index ?? from;
       await nextTurn();
     }
   }

@@ -1,5 +1,6 @@
 /** Configs in the state machine, and the leader's check before it. */
 import test from 'ava';
+import { changeText } from '../../../console/presentation/past-changes.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';
 import {
   decodeCommand,
@@ -8,6 +9,7 @@ import {
   prepareCreate,
   prepareUpdate,
 } from '../../../node/model/index.js';
+import { answerHistory } from '../../../node/server/api/past-changes.js';
 import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
 import { planUndo } from '../../../node/server/api/undo.js';
 import { inShort, Model, refusal, stamp } from './support.js';
@@ -79,6 +81,25 @@ test('data is never stored under a schema other than the one that the leader use
     checks,
   );
   t.regex(plan.obstacles[0]?.error.message ?? '', /data\.listen: must be <= 2/);
+});
+
+test('the history of large configs comes in pages that fit into a message, and loses no change', async (t) => {
+  const { model, write } = await withConfigs();
+  for (let round = 0; round < 130; round += 1)
+    await write(change('a', { data: { text: String(round).repeat(round < 120 ? 1 : 20_000) } }));
+  const versions: number[] = [];
+  for (let before: number | null | undefined; before !== null; ) {
+    const page = await answerHistory(model.store, { kind: 'config', ref: 'a', before, limit: 500 });
+    t.true(JSON.stringify(page).length < 1_000_000);
+    versions.push(...page.changes.map(({ entity }) => entity.version));
+    if (before === undefined)
+      t.regex(changeText(page.changes[0] ?? t.fail()), /^updated config a: data\.text .{161} → .{161}$/);
+    before = page.next;
+  }
+  t.deepEqual(
+    versions,
+    Array.from({ length: 131 }, (_, at) => 131 - at),
+  );
 });
 
 test('a member that does not know configs stops at their entries, and reads all others', (t) => {

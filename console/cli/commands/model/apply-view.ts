@@ -1,17 +1,14 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
-import { shortened } from '../../../../messaging/kinds/document.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { ApplyPlan, Step } from '../../../import-export/apply-plan.js';
 import { Concerned } from '../../../import-export/concerned.js';
-import { type FieldChange, inDetail } from '../../../presentation/entity-document.js';
+import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/entity-document.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { valueText } from '../../../presentation/past-changes.js';
 import { clean } from '../../../presentation/text.js';
 import type { Output } from '../../output/output.js';
 
 const marks = { created: ['+', 'good'], updated: ['~', 'warn'], deleted: ['-', 'bad'] } as const;
-/** Longer values are cut in the text; the JSON has them whole. */
-const valueLengthMax = 160;
 
 export class PlanView {
   readonly plan: ApplyPlan;
@@ -72,10 +69,11 @@ export class PlanView {
 function fieldText({ field, before, after }: FieldChange, type: Step['type']): string {
   // The number 80 and the text "80" would look the same.
   const isAmbiguous = valueText(before) === valueText(after);
-  const shown = (value: unknown): string =>
-    value === undefined
-      ? '(none)'
-      : shortened(isAmbiguous || value === '' ? JSON.stringify(value) : valueText(value), valueLengthMax);
+  const shown = (value: unknown): string => {
+    if (value === undefined) return '(none)';
+    return isAmbiguous || value === '' ? JSON.stringify(value) : valueText(value);
+  };
   const name = field.replace(/^spec\./, '');
-  return type === 'created' ? `${name} ${shown(after)}` : `${name} ${shown(before)} -> ${shown(after)}`;
+  const [was, is] = cutToDifference(shown(before), shown(after));
+  return type === 'created' ? `${name} ${is}` : `${name} ${was} -> ${is}`;
 }
