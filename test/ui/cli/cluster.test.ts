@@ -273,6 +273,12 @@ test.serial(
 );
 
 test.serial('routers', async (t) => {
+  await eventually(
+    async () => (await cluster.api.request('routers.list', {})).routers.filter(({ online }) => online).length === 2,
+    {
+      what: 'both routers to be online',
+    },
+  );
   const shape = json(await run('routers', '--json')) as { known: number; online: number; routers: unknown[] };
   t.deepEqual([shape.known, shape.online], [2, 2]);
   for (const each of shape.routers) routerViewSchema.parse(each);
