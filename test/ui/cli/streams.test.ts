@@ -61,6 +61,8 @@ test.serial('a command that prints until it is stopped ends with its reader', as
       list,
     );
   }
+  // A command notices the end of its reader only when it has something to print.
+  await cluster.api.request('model.create', { kind: 'service', name: 'printed' });
   t.like(await inShell('quorate events --since 0 | true'), { code: 0, stderr: '' });
 });
 
