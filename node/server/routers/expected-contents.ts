@@ -3,14 +3,13 @@
  * own entity and configs, so the shared entities are found and summed once. Only routers that report `entitiesSha256` need their
  * whole part hashed.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { byKindAndId, EntityHash, hashedText } from '../../../messaging/entity-hash.js';
 import { formatSum, termOf } from '../../../messaging/entity-sum.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
-import { serviceLimits as limits } from './limits.js';
 import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 import { PartIndex } from './part-index.js';
+import { inSlices } from './slices.js';
 
 /** A router's answer to the question what it holds. */
 export type ContentsReport = ModelReport | ModelSum;
@@ -104,14 +103,6 @@ async function isReported({ shared, own }: Expected, report: ContentsReport): Pr
   return 'entitiesSum' in report
     ? report.entitiesSum === (await shared.sumWith(own))
     : report.entitiesSha256 === (await shared.sha256With(own));
-}
-
-/** Lets other work have its turn between slices. */
-async function inSlices(entities: readonly Entity[], work: (entity: Entity) => void): Promise<void> {
-  for (let from = 0; from < entities.length; from += limits.sliceEntities) {
-    if (from > 0) await nextTurn();
-    for (const entity of entities.slice(from, from + limits.sliceEntities)) work(entity);
-  }
 }
 
 /** Keeps results as long as the copy of the model: groups of routers share entities, and most survive from position to position. */

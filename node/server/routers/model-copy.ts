@@ -9,6 +9,7 @@ import { comparable, type Position } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterModelReader } from './model-reader.js';
 import { keyOf } from './part-index.js';
+import { weightOf } from './slices.js';
 
 export interface ModelCopy {
   readonly position: Position;
@@ -30,12 +31,13 @@ export async function copyModel(
   if (start === null) throw new QuorateError('behind', 'this controller has no model yet');
   const entities = new Map<string, Entity>();
   for (const kind of reader.kinds()) {
+    const sliceLength = Math.ceil(sliceEntities / weightOf(kind));
     let after: string | undefined;
     for (;;) {
-      const slice = reader.entities(kind, after, sliceEntities);
+      const slice = reader.entities(kind, after, sliceLength);
       for (const entity of slice) entities.set(keyOf(entity), entity);
       after = slice.at(-1)?.id;
-      if (slice.length < sliceEntities) break;
+      if (slice.length < sliceLength) break;
       await yieldTurn();
     }
   }

@@ -1,11 +1,10 @@
 /** Routers from before configs hold and hash them differently, and must not count as differing for that. */
 import { createHash } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { byKindAndId } from '../../../messaging/entity-hash.js';
 import { featureGates } from '../../../messaging/feature-gates.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import { serviceLimits as limits } from './limits.js';
+import { inSlices } from './slices.js';
 
 /** A router that agreed on its version with an older controller may know configs nevertheless, so both hashes are accepted. */
 export function mayPredateConfigs({ protocolVersion }: Pick<RouterView, 'protocolVersion'>): boolean {
@@ -19,10 +18,9 @@ export function mayPredateConfigs({ protocolVersion }: Pick<RouterView, 'protoco
 export async function pythonHashOf(entities: readonly Entity[]): Promise<string> {
   if (!entities.some(({ kind }) => kind === 'configType')) return '';
   const hash = createHash('sha256');
-  for (const [place, entity] of entities.toSorted(byKindAndId).entries()) {
-    hash.update(`entity/${entity.kind}/${entity.id}\n${pythonJson(entity)}\n`);
-    if (place % limits.sliceEntities === 0) await nextTurn();
-  }
+  await inSlices(entities.toSorted(byKindAndId), (entity) =>
+    hash.update(`entity/${entity.kind}/${entity.id}\n${pythonJson(entity)}\n`),
+  );
   return hash.digest('hex');
 }
 

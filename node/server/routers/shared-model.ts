@@ -12,6 +12,7 @@ import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import { copyModel } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import { PartIndex } from './part-index.js';
+import { weightOf } from './slices.js';
 
 export interface SharedModelOptions {
   readonly reader: RouterModelReader;
@@ -228,8 +229,8 @@ export class SharedModel {
       }
       texts.push(text);
       bytes += size;
-      inSlice += 1;
-      if (inSlice === sliceEntities) {
+      inSlice += weightOf(entity.kind);
+      if (inSlice >= sliceEntities) {
         inSlice = 0;
         await yieldTurn();
       }

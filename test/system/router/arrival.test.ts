@@ -7,6 +7,7 @@ import type { RouterView } from '../../../messaging/index.js';
 import { contains, partOf } from '../../../messaging/router/part.js';
 import type { ContentsReport } from '../../../node/server/routers/expected-contents.js';
 import { RouterArrival } from '../../../node/server/routers/index.js';
+import { copyModel } from '../../../node/server/routers/model-copy.js';
 import { ModelSource, Replica } from './support/source.js';
 
 function view(id: string, source: ModelSource, given: Partial<RouterView> = {}): RouterView {
@@ -153,6 +154,19 @@ test('a router that does not answer is asked ever more rarely; one that answers,
   }
   t.is(timesOf('silent'), 7, 'after 1, 2, 4, 8, 16 and 16 seconds');
   t.true(timesOf('busy') > 30, `${timesOf('busy')}`);
+});
+
+test('configs, which may be large, are copied in short slices', async (t) => {
+  const source = new ModelSource();
+  for (let number = 0; number < 100; number += 1) source.put('config', `c${number}`);
+  const reader = new Replica(source);
+  reader.catchUp();
+  let turns = 0;
+  const countTurn = async (): Promise<void> => {
+    turns += 1;
+  };
+  const copy = await copyModel(reader, countTurn, 500);
+  t.deepEqual([copy?.entities.size, turns], [100, 10]);
 });
 
 test('of thousands some are asked at a time', async (t) => {
