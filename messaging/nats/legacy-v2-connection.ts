@@ -1,40 +1,18 @@
 /**
  * The connection to NATS of release 0.1.0, for programs that were written against it. It is a connection of version 2 of the
  * client library, whose statuses, errors, services and JetStream differ from those of its successor. Quorate itself never uses it,
- * so that library is loaded only when a function of this file is called.
+ * so that library is loaded only when `connectNats` is called. The two released values come from its small modules of constants
+ * and headers.
  */
-import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import type { Events, headers, NatsConnection, ConnectionOptions as NatsOptions } from 'nats-2';
+import type { NatsConnection, ConnectionOptions as NatsOptions } from 'nats-2';
 import { asConnectionError, type ConnectionOptions, openConnection, toNatsOptions } from './connection.js';
 import { hostOf } from './security.js';
 
 export type { Msg, NatsConnection, Service, Subscription } from 'nats-2';
-
-/** The library's enum `Events`, with its type, so that it can be compared with the statuses of a connection. */
-export const NatsEvents = {
-  Disconnect: 'disconnect',
-  Reconnect: 'reconnect',
-  Update: 'update',
-  LDM: 'ldm',
-  Error: 'error',
-} as typeof Events;
-export type NatsEvents = Events;
-// biome-ignore lint/style/noNamespace: the members of an enum are types too, and only a namespace can declare those
-export declare namespace NatsEvents {
-  type Disconnect = Events.Disconnect;
-  type Reconnect = Events.Reconnect;
-  type Update = Events.Update;
-  type LDM = Events.LDM;
-  type Error = Events.Error;
-}
-
-/** The library's function `headers`. It is synchronous, so it cannot use `import()`. */
-export const natsHeaders: typeof headers = (...given) => {
-  const library: { readonly headers: typeof headers } = createRequire(import.meta.url)('nats-2');
-  return library.headers(...given);
-};
+export { Events as NatsEvents } from 'nats-2/lib/nats-base-client/core.js';
+export { headers as natsHeaders } from 'nats-2/lib/nats-base-client/headers.js';
 
 /** The library takes a server for dead after two pings without an answer. */
 const pingIntervalMs = 2_000;

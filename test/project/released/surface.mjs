@@ -170,15 +170,9 @@ const explained = [
   },
   // Optional fields at the end of a Raft message: the old ones keep their places, and code without the new ones compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
-  // No longer re-exported, so that importing Quorate does not load that library. They have its types and values: see lazy-legacy.test.ts.
-  {
-    where: 'exports › NatsEvents',
-    holds: (was, is) => was === 'from nats' && is === 'const NatsEvents: typeof Events;',
-  },
-  {
-    where: 'exports › natsHeaders',
-    holds: (was, is) => was === 'from nats' && is === 'const natsHeaders: typeof headers;',
-  },
+  // The same objects, from the modules of that library that define them: see lazy-legacy.test.ts.
+  { where: 'exports › NatsEvents', holds: (_was, is) => is === 'from nats-2/lib/nats-base-client/core.js' },
+  { where: 'exports › natsHeaders', holds: (_was, is) => is === 'from nats-2/lib/nats-base-client/headers.js' },
   // More types of events: the old ones are all there.
   {
     where: 'exports › clusterEventTypes',
