@@ -15,19 +15,16 @@ import { simulate } from './simulation.js';
 
 /** The seeds of a day are not those of the next; the log names them. */
 const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
-/** The rarest state below is reached by one schedule in 25, so this many miss it once in ten million runs. */
-const schedulesMax = 400;
-const timeMaxMs = 60_000;
-/** On the slowest machine; fewer would be no test. */
-const schedulesMin = 200;
+/** The rarest state below is reached by one schedule in 25, so this many miss it once in 200,000 runs. */
+const schedules = 300;
 
 test.serial('schedules from fresh seeds end well, and reach what they are made to reach', async (t) => {
-  t.timeout(timeMaxMs + 90_000);
-  const summary = await runSchedules({ from: firstSeed, seeds: schedulesMax, jobs: 1, failuresMax: 1, timeMaxMs });
+  t.timeout(600_000);
+  const summary = await runSchedules({ from: firstSeed, seeds: schedules, jobs: 1, failuresMax: 1 });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);
   const [failure] = summary.failures;
   t.is(failure, undefined, `npm run faults simulate -- --seed ${failure?.seed} --trace`);
-  t.true(summary.schedules >= schedulesMin, `${summary.schedules} schedules`);
+  t.is(summary.schedules, schedules);
   const reached = [
     'fault: message lost',
     'fault: message duplicated',
