@@ -16,6 +16,8 @@ import type { AuthStore } from './store.js';
 const commandMaxMs = 60_000;
 const effectMaxMs = 10_000;
 const effectPollMs = 50;
+/** A server may close a connection that arrives while it reloads, so it counts as away only after this time. */
+const awayAfterMs = 2_000;
 
 /** Whether a reload reaches every server without somebody's help. */
 export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {
@@ -54,7 +56,8 @@ export async function changeAndReload(
     const done = await reload(store, changed);
     if (!done.done && !isUnchanged) return { reload: done, seen: null, servers: [] };
     const isComplete = reloadsAll(store, changed);
-    const deadline = performance.now() + effectMaxMs;
+    const beganAt = performance.now();
+    const deadline = beganAt + effectMaxMs;
     for (;;) {
       const servers = await Promise.all(
         access.servers.map(async (server) => ({
@@ -66,7 +69,8 @@ export async function changeAndReload(
       if (!has('outdated') && !has('away')) return { reload: done.done ? done : copiedByHand, seen: true, servers };
       if (!done.done) return { reload: done, seen: null, servers };
       // A signal reaches only the server of this machine.
-      if (has('applied') && !(isComplete && has('outdated'))) return { reload: done, seen: null, servers };
+      const mayFollow = has('outdated') || performance.now() - beganAt < awayAfterMs;
+      if (has('applied') && !(isComplete && mayFollow)) return { reload: done, seen: null, servers };
       // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
       if (performance.now() > deadline) return { reload: done, seen: has('outdated') ? false : null, servers };
       await sleep(effectPollMs);

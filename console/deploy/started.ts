@@ -59,7 +59,7 @@ async function connectAsController({ cluster, id, servers }: Bundle, patience: P
       failure = toQuorateError(error);
       if (failure.code === 'nats-refused')
         throw new QuorateError('nats-refused', `the NATS server of this host refuses the key of ${id}`, {
-          remedy: `If \`quorate auth list\` shows it as revoked, this host needs a new bundle from \`quorate deploy add\`. Otherwise compare the clocks, and read \`journalctl --unit ${at.units.nats}\`.`,
+          remedy: `If \`quorate auth list\` shows it as revoked, this host needs a new bundle from \`quorate deploy add ADDRESS\`. Otherwise compare the clocks, and read \`journalctl --unit ${at.units.nats}\`.`,
           cause: failure,
         });
       if (failure.code !== 'nats-unreachable') throw failure;

@@ -156,7 +156,12 @@ export class Raft implements RaftCore {
 
   quietTicks(): number {
     const s = this.#state;
-    return Math.max(1, s.lead ? leaderQuietTicks(s, s.lead) : s.limits.electionTimeoutTicks - s.electionElapsed);
+    const { lead, limits } = s;
+    // Once an expected message is late, every tick counts singly. On a machine that is short of CPU time ticks come late too, so
+    // timeouts stretch with the delays of the other members.
+    if (!lead) return s.electionElapsed < limits.heartbeatTicks ? limits.electionTimeoutTicks - s.electionElapsed : 1;
+    const isQuorumLate = lead.quorumElapsed > limits.heartbeatTicks && !quorumActive(s, lead);
+    return isQuorumLate ? 1 : Math.max(1, leaderQuietTicks(s, lead));
   }
 
   propose(data: readonly Uint8Array[], proposalId: string): ProposeResult {

@@ -147,7 +147,8 @@ test.serial(
     const mutated = copyMutated(mutation, temporaryDirectory('mutant'));
     const found = await simulateIn(mutated, '--from', '1', '--seeds', '1000', '--failures', '1', '--jobs', '1');
     t.is(found.code, 1);
-    const [, seed = ''] = /^seed (\d+): (?:membership: a removed id is a member again|liveness: )/m.exec(found.output) ?? [];
+    const [, seed = ''] =
+      /^seed (\d+): (?:membership: a removed id is a member again|liveness: )/m.exec(found.output) ?? [];
     t.true(found.output.includes(`\n  npm run faults simulate -- --seed ${seed} --trace\n`), found.output);
     const [, kept = '', all = ''] = /made smaller: (\d+) of (\d+) actions/.exec(found.output) ?? [];
     t.true(Number(kept) < Number(all), `${kept} of ${all}`);

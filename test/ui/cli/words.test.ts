@@ -42,7 +42,7 @@ test('slips are named, with what was meant', (t) => {
     [
       'remove ctrl4',
       '`quorate` has no command "remove"',
-      'Did you mean `quorate members remove` or `quorate context remove`?',
+      'Did you mean `quorate members remove` or `quorate deploy remove` or `quorate context remove`?',
     ],
     ['members jion ctrl4', '`quorate members` has no command "jion"', 'Did you mean "join"?'],
     ['status --clutser x', '`quorate status` has no option --clutser', 'Did you mean --cluster?'],

@@ -375,7 +375,7 @@ test('a blank, a removed and a damaged controller are said to be what they are',
 });
 
 test('in a rolling upgrade it says who is behind, and what waits for them; after it, nothing', (t) => {
-  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: { min: 1, max: 5 } });
+  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: { min: 1, max: 6 } });
   const [mixed] = judgeHealth(hearing(statusOf('n1'), upgraded('n2'), statusOf('n3'))).reasons;
   t.is(mixed?.code, 'mixed-versions');
   t.is(

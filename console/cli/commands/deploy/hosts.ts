@@ -63,7 +63,7 @@ export const deployAddCommand = defineCommand({
       placeholder: 'ID',
       group: 'Options',
       describe: 'Id of the new controller',
-      defaultText: 'the first of ctrl1, ctrl2, … that was never used',
+      defaultText: 'the first of ctrl1, ctrl2 and so on that was never used',
       schema: text(nodeIdSchema).optional(),
     }),
     replaces: setting({

@@ -181,7 +181,7 @@ const routerDiffers: Episode = async (fleet) => {
   await fleet.clients.write();
   await fleet.wait(1, 2);
   router.setFaulty(false);
-  // A leader that has found a router's contents equal does not compare them again.
+  // A leader that has found a router's contents equal compares them again only after ten minutes.
   await fleet.killAll();
 };
 
