@@ -205,13 +205,13 @@ export class Member implements Replica {
   /** Begins to listen and to tick. */
   start(): void {
     const { transport, clock, timing = defaultTiming } = this.#options;
-    transport.receive((message) => {
-      this.#ticker?.catchUp();
-      if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
-      this.#guard(() => this.core.step(message));
-    });
     const tick = (): void => this.#guard(() => this.#tick(timing.tickMs));
-    this.#ticker = new Ticker({ clock, timing, tick, quietTicks: () => this.core.quietTicks() });
+    const ticker = new Ticker({ clock, timing, tick, quietTicks: () => this.core.quietTicks() });
+    this.#ticker = ticker;
+    transport.receive((message) => {
+      if (message.from === this.core.leader) this.#heardLeader = heardNow(message, clock, this.#heardLeader);
+      ticker.catchUp(() => this.#guard(() => this.core.step(message)));
+    });
     this.#stopCommitting = clock.every(commitModelEveryMs, () => this.#attempt(() => this.#applier.commitModel()));
     this.#stalledWrites = new StalledWrites({
       clock,

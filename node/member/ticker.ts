@@ -35,12 +35,12 @@ export class Ticker {
     else this.#cancel = hooks.clock.every(hooks.timing.tickMs, hooks.tick);
   }
 
-  /** Call this before a message is handled, so that the core counts the time before the message as before it. */
-  catchUp(): void {
-    if (this.#sleepTicks <= 1) return;
+  /** Makes the ticks that are due before `handle` takes a message, and plans the next sleep by the state after that message. */
+  catchUp(handle: () => void): void {
     const { clock, timing } = this.#hooks;
-    const due = Math.floor((clock.monotonicMs() - this.#tickedAtMs) / timing.tickMs);
-    if (due > 0) this.#advance(Math.min(due, this.#sleepTicks));
+    const due = this.#sleepTicks > 1 ? Math.floor((clock.monotonicMs() - this.#tickedAtMs) / timing.tickMs) : 0;
+    if (due > 0) this.#advance(Math.min(due, this.#sleepTicks), handle);
+    else handle();
   }
 
   /** Call this after input was handled, because that may have brought the core's next deadline forward. */
@@ -54,12 +54,13 @@ export class Ticker {
     this.#cancel();
   }
 
-  #advance(ticks: number): void {
+  #advance(ticks: number, then?: () => void): void {
     const { clock, timing, tick } = this.#hooks;
     const nowMs = clock.monotonicMs();
     this.#tickedAtMs += ticks * timing.tickMs;
     if (nowMs - this.#tickedAtMs >= timing.tickMs) this.#tickedAtMs = nowMs;
     for (let made = 0; made < ticks && !this.#stopped; made += 1) tick();
+    then?.();
     if (!this.#stopped) this.#sleep();
   }
 

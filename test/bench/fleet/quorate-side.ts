@@ -21,10 +21,15 @@ import {
 
 /** The entities that are written during an operation, and therefore differ in the restore. */
 const written = 5;
-/** Deliveries a second during an operation: about a quarter of what two cores can carry. */
-const deliveriesPerSecond = 10_000;
-/** A new leader has compared its routers by then, and the processes have settled. */
-const settleMs = 10_000;
+/** Deliveries a second during an operation: they take the simulated routers about half a core. */
+const deliveriesPerSecond = 5_000;
+/**
+ * A leader compares the members half a minute after its election, and new routers at each full minute. Both recur only every ten
+ * minutes, so idle time is measured after them.
+ */
+const membersComparedMs = 33_000;
+const minuteMs = 60_000;
+const routersComparedMs = 8_000;
 const nodeArguments = ['--requests-per-second', '10000000'];
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -112,18 +117,19 @@ async function delivery({ cluster, fleet }: Setting, rounds: number): Promise<Fi
 
 export async function measureQuorate(sizes: Sizes): Promise<Figures> {
   const cluster = await startCluster({ controllers: 3, nodeArguments });
+  const electedAt = performance.now();
+  const leadsForMs = (): number => performance.now() - electedAt;
   await forEachInFlight(modelDrafts(sizes), (draft) =>
     cluster.api.request('model.create', draft, { timeoutMs: patienceMs }),
   );
-  await sleep(settleMs);
+  await sleep(Math.max(0, membersComparedMs - leadsForMs()));
   const idleAlone = await idleCpu(serversOf(cluster), sizes.idleSeconds);
   const { routers, scope, processes } = sizes;
   const execArgv = ['--max-semi-space-size=64'];
   const fleet = createFleet({ cluster: cluster.name, servers: [cluster.natsUrl], routers, scope, processes, execArgv });
   const setting = { cluster, fleet };
   await fleet.start(patienceMs);
-  await cluster.transfer();
-  await sleep(settleMs);
+  await sleep(minuteMs - (leadsForMs() % minuteMs) + routersComparedMs);
   const delivered = await delivery(setting, sizes.rounds);
   const idle = await idleCpu(serversOf(cluster), sizes.idleSeconds);
   const restore = await through('restore', setting, async () => {

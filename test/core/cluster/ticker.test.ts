@@ -44,7 +44,7 @@ test('a follower that hears its leader makes every tick without a timer', (t) =>
   const { seen, ticker, pass } = setting(15);
   for (let heartbeat = 0; heartbeat < 20; heartbeat += 1) {
     pass(heartbeat % 2 === 0 ? 47 : 53);
-    ticker.catchUp();
+    ticker.catchUp(() => undefined);
   }
   t.like(seen, { ticks: 100, wakeUps: 0 });
 });
@@ -53,7 +53,7 @@ test('a stall of the process counts for less than half an election timeout, whet
   const [timed, told] = [setting(20), setting(20)];
   timed.pass(5_000, 5_000);
   told.seen.nowMs += 5_000;
-  for (let message = 0; message < 100; message += 1) told.ticker.catchUp();
+  for (let message = 0; message < 100; message += 1) told.ticker.catchUp(() => undefined);
   t.deepEqual([timed.seen.ticks, told.seen.ticks], [7, 7]);
 });
 
@@ -66,7 +66,7 @@ test('input that brings a deadline forward shortens the sleep, and a stopped tic
   t.is(seen.ticks, 1);
   ticker.stop();
   pass(100);
-  ticker.catchUp();
+  ticker.catchUp(() => undefined);
   t.is(seen.ticks, 1);
 });
 
