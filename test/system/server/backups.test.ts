@@ -248,7 +248,10 @@ test('nothing is deleted before the new one was read back; a failure is an alarm
   t.deepEqual(codes(alarms), ['backup-failed']);
   for (const name of good) t.true(files().includes(name), `${name} is still there`);
   const before = attempts;
-  await after(300_000, () => attempts > before, 'another attempt within five minutes');
+  const dueAt = backups.status().nextAt ?? 0;
+  // The clock must not move on before the failed attempt has scheduled the next one.
+  const hasFailedAgain = (): boolean => attempts > before && (backups.status().nextAt ?? 0) > dueAt;
+  await after(300_000, hasFailedAgain, 'another attempt within five minutes');
   for (const name of good) t.true(files().includes(name), `${name} is still there`);
   broken = false;
   await after(300_000, () => backups.status().failure === null, 'it to succeed again');
