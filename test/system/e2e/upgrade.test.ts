@@ -4,13 +4,13 @@
  * build, and this build acting as one that knew protocol version 1 only. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of a
  * real older build to be used instead.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
-import { endpointFileName } from '../../../messaging/router/endpoint-file.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/router/endpoint-file.js';
 import { endpointListSchema, heartbeatSchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { type Launch, startCluster, type TestCluster } from '../../support/cluster.js';
@@ -74,13 +74,13 @@ function fileOf(cluster: TestCluster, router: string): string {
   return path.join(cluster.router(router).dataDirectory, endpointFileName);
 }
 
-/** The list of controllers that a router keeps on disk. */
-function keptBy(cluster: TestCluster, router: string): readonly { readonly id: string }[] {
-  const file = JSON.parse(readFileSync(fileOf(cluster, router), 'utf8')) as { list: unknown };
-  return endpointListSchema.parse(file.list).controllers;
+/** The number of controllers in the list that a router keeps on disk; 0 if the file holds no usable list. */
+async function keptBy(cluster: TestCluster, router: string): Promise<number> {
+  const file = await readEndpointFile(fileOf(cluster, router), cluster.name);
+  return file.found === 'list' ? file.list.controllers.length : 0;
 }
 
-async function routersAreServed(t: ExecutionContext, cluster: TestCluster, routers: readonly string[]): Promise<void> {
+async function routersAreServed(cluster: TestCluster, routers: readonly string[]): Promise<void> {
   await eventually(
     async () => {
       const page = await cluster.api.request('routers.list', {}, { timeoutMs: patienceMs });
@@ -88,7 +88,13 @@ async function routersAreServed(t: ExecutionContext, cluster: TestCluster, route
     },
     { what: `${routers.join(', ')} to be online and in sync`, timeoutMs: patienceMs },
   );
-  for (const id of routers) t.true(keptBy(cluster, id).length === 3, `${id} keeps all three controllers`);
+  // A router writes its file in the background, and the leader may still describe the router's previous process.
+  for (const id of routers) {
+    await eventually(async () => (await keptBy(cluster, id)) === 3, {
+      what: `${id} to keep all three controllers`,
+      timeoutMs: patienceMs,
+    });
+  }
 }
 
 /** With a real older build: the shortest sequence that contains the three in every order. */
@@ -98,7 +104,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   t.timeout(10 * patienceMs);
   const cluster = await startCluster({ controllers: 3, routers: 3, launch: older });
   const witness = new Witness(cluster);
-  await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+  await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   const load = startLoad(cluster.api, 1, { label: 'upgrade' });
   await load.progress(20);
 
@@ -107,14 +113,14 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   writeFileSync(fileOf(cluster, 'r1'), '');
   await cluster.restart('r1', newer);
   await cluster.restart('r2', newer);
-  await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+  await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   t.regex(cluster.router('r1').logs(), /the configured list of servers is used.*is empty/);
 
   // One controller of three; then, mixed, all three again, each as the version that it is.
   const [first = 'n2'] = [...(await cluster.followers())].reverse();
   await cluster.restart(first, newer);
   await cluster.settles(patienceMs);
-  await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+  await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   const mixed = cluster.statuses();
   t.deepEqual(
     [...mixed.values()].map(({ protocol }) => protocol.max).toSorted((a, b) => a - b),
@@ -133,7 +139,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
     if (!cluster.router('r2').isRunning()) await cluster.restart('r2', newer);
     await cluster.settles(patienceMs);
   }
-  await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+  await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   t.true([...cluster.statuses().values()].every(({ gates }) => gates.length === 0));
   const refused = await t.throwsAsync(cluster.api.request('model.import', { entity: someEntity }), {
     instanceOf: QuorateError,
@@ -147,7 +153,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
     if (oldBuild === undefined) await upgradeByWorkflow(t, cluster, id);
     else await cluster.restart(id, newer);
     await cluster.settles(patienceMs);
-    await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+    await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   }
   await cluster.waitUntil(
     (all) => all.size === 3 && [...all.values()].every(({ gates }) => gates.includes('model-import')),
@@ -159,7 +165,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   await load.stop();
   t.deepEqual(load.failures, []);
   await cluster.agrees(patienceMs);
-  await routersAreServed(t, cluster, ['r1', 'r2', 'r3']);
+  await routersAreServed(cluster, ['r1', 'r2', 'r3']);
 
   t.true(witness.lists > 0);
   t.deepEqual(witness.listsWithout, [], 'no list without a controller was ever sent');
