@@ -58,7 +58,7 @@ export const snapshotViewSchema = z.object({
   createdAt: z.number().nullable(),
   /** The controller that wrote the snapshot. */
   createdBy: z.string().nullable(),
-  /** `manual`: requested by an operator; `scheduled`: by the schedule; `automatic`: before the model was replaced. */
+  /** `manual` if an operator requested it, `scheduled` for a scheduled backup, `automatic` if the model was about to be replaced. */
   origin: z.enum(['manual', 'scheduled', 'automatic', 'transfer']).nullable(),
   /** Description of the damage, if any was found. */
   problem: z.string().nullable(),
@@ -80,9 +80,9 @@ export const logLevelSchema = z.enum(logLevels);
 
 const undoParameters = z.object({
   change: changeNameSchema,
-  /** Undoes only the change at this position, and not what else the same command changed. */
+  /** Undoes only the change at this position, and not the other changes of the same command. */
   only: z.boolean().default(false),
-  /** Overwrites later changes of the same entities up to this index, such as the position of an earlier plan. */
+  /** Allows the undo to overwrite later changes of the same entities up to this index, usually the index of its plan. */
   overwrite: z.int().min(0).default(0),
 });
 
@@ -110,11 +110,11 @@ export const apiVerbs = {
     }),
   },
   'routers.list': {
-    summary: 'Lists the routers that the controllers have heard of, by id, in pages.',
+    summary: 'Lists the routers that the controllers know, ordered by id, in pages.',
     to: 'leader',
     changes: false,
     params: z.object({
-      /** Ids greater than this one. */
+      /** Returns only ids that sort after this one. */
       after: z.string().max(64).optional(),
       limit: z.int().min(1).max(1000).default(500),
     }),
@@ -122,7 +122,7 @@ export const apiVerbs = {
   },
   'routers.rollout': {
     summary:
-      'Counts the routers that have applied, received or rejected a change. Refused with `not-found` for a position of another timeline.',
+      'Counts the routers that have applied, received or rejected a change. Refused with `not-found` if the position belongs to another timeline.',
     to: 'leader',
     changes: false,
     since: 6,
@@ -147,19 +147,19 @@ export const apiVerbs = {
   },
   'model.import': {
     summary:
-      'Creates an entity with the id, version and times that it had elsewhere. If the same one exists already, nothing happens. Refused with `gate-closed` until all members understand it.',
+      'Creates an entity, and keeps its original id, version and timestamps. If an identical entity already exists, nothing changes. Refused with `gate-closed` until all members support this verb.',
     to: 'leader',
     changes: true,
     batched: true,
     since: 2,
     params: z.object({ entity: entitySchema }),
     result: written.extend({
-      /** The entity existed before the request; false for a retry of the request that created it. */
+      /** Whether the entity existed before the request. False for a retry of the request that created it. */
       existed: z.boolean(),
     }),
   },
   'model.update': {
-    summary: 'Changes an entity; with `version`, only if it still has that version.',
+    summary: 'Updates an entity. If `version` is given, the entity must still have that version.',
     to: 'leader',
     changes: true,
     batched: true,
@@ -172,7 +172,7 @@ export const apiVerbs = {
     result: written,
   },
   'model.delete': {
-    summary: 'Deletes an entity; with `version`, only if it still has that version.',
+    summary: 'Deletes an entity. If `version` is given, the entity must still have that version.',
     to: 'leader',
     changes: true,
     batched: true,
@@ -180,28 +180,28 @@ export const apiVerbs = {
     result: written,
   },
   'model.get': {
-    summary: 'Returns an entity by id or name, or as the request `changedBy` left it.',
+    summary: 'Returns an entity by id or by name. With `changedBy`, returns the entity as it was after that request.',
     to: 'leader',
     changes: false,
     params: z.object({
       kind: entityKindSchema,
       id: entityIdSchema.optional(),
       name: z.string().optional(),
-      /** Id of a request that created, changed or deleted the entity: the answer repeats the result of that request. */
+      /** Id of a request that created, updated or deleted the entity. The answer repeats the result of that request. */
       changedBy: requestIdSchema.optional(),
       stale: z.boolean().default(false),
     }),
     result: z.object({ entity: entitySchema, position: positionSchema }),
   },
   'model.list': {
-    summary: 'Lists entities of a kind by id, in pages.',
+    summary: 'Lists the entities of one kind, ordered by id, in pages.',
     to: 'leader',
     changes: false,
     params: z.object({
       kind: entityKindSchema,
-      /** Only entities whose name or id holds this text. */
+      /** Returns only entities whose name or id contains this text. */
       filter: z.string().max(256).optional(),
-      /** Ids greater than this one. */
+      /** Returns only ids that sort after this one. */
       after: z.string().max(128).optional(),
       limit: z.int().min(1).max(1000).default(200),
       stale: z.boolean().default(false),
@@ -210,7 +210,7 @@ export const apiVerbs = {
   },
   'model.changes': {
     summary:
-      'Lists changes of the model after an index, oldest first. Refused with `snapshot-required` if the journal no longer reaches back.',
+      'Lists the changes of the model after a position, oldest first. Refused with `snapshot-required` if the journal no longer contains all of them.',
     to: 'any',
     changes: false,
     params: z.object({ after: positionSchema.nullable(), limit: z.int().min(1).max(1000).default(200) }),
@@ -218,18 +218,18 @@ export const apiVerbs = {
   },
   'model.history': {
     summary:
-      'Lists who changed what, and when, newest first: the changes of one entity, or all, with those of one command together.',
+      'Lists past changes with their author and time, newest first. With `kind` and `ref`, lists the changes of one entity. Otherwise, lists all changes, grouped by command.',
     to: 'leader',
     changes: false,
     since: 3,
     params: z
       .object({
         kind: entityKindSchema.optional(),
-        /** Name or id of the entity. A deleted entity is found, too. */
+        /** Name or id of the entity, which may have been deleted. */
         ref: entityNameSchema.optional(),
-        /** Only changes with an index below this one, or `next` of the previous page. */
+        /** Returns only changes with a lower index. To read the next page, pass `next` from the previous answer. */
         before: z.int().min(1).optional(),
-        /** Only changes up to this position, such as `r42@3`. It may belong to an earlier timeline. */
+        /** Returns only changes up to this position, such as `r42@3`. The position may belong to an earlier timeline. */
         through: z.string().max(32).optional(),
         limit: z.int().min(1).max(500).default(50),
       })
@@ -239,14 +239,14 @@ export const apiVerbs = {
     result: z.object({
       changes: z.array(pastChangeSchema),
       position: positionSchema,
-      /** Changes up to this position are not kept. */
+      /** Changes up to this position are no longer stored. */
       forgotten: positionSchema,
-      /** `before` for the next page; null if this is the last one. */
+      /** The value of `before` for the next page, or null on the last page. */
       next: z.int().nullable(),
     }),
   },
   'model.plan-undo': {
-    summary: 'Returns what `model.undo` would change, and what stands in its way.',
+    summary: 'Returns the changes that `model.undo` would make, and the conflicts that would prevent it.',
     to: 'leader',
     takesLong: true,
     changes: false,
@@ -256,7 +256,7 @@ export const apiVerbs = {
   },
   'model.undo': {
     summary:
-      'Undoes everything that one command changed. Refused if an entity was changed since, or if something depends on it.',
+      'Undoes all changes of one command. Refused if one of the entities was changed again later, or if another entity depends on it.',
     to: 'leader',
     takesLong: true,
     changes: true,
@@ -270,26 +270,26 @@ export const apiVerbs = {
   },
   'model.hash': {
     summary:
-      'Hashes the whole model of a member at exactly `index`. Null if the member has passed that index, or did not reach it in time.',
+      'Hashes the whole model of a member at exactly `index`. The hash is null if the member has already passed that index, or does not reach it in time.',
     to: 'node',
     changes: false,
     params: z.object({
-      /** Default: the model's present index. */
+      /** Defaults to the current index of the model. */
       index: z.int().min(0).optional(),
       /** How long to wait until the index has been applied. */
       waitMs: z.int().min(0).max(5000).default(1000),
     }),
     result: z.object({
-      /** Position of the hashed model; without a hash, the model's present position, which is not `index`. */
+      /** Position of the hashed model. If the hash is null, the current position of the model. */
       position: positionSchema,
       sha256: z.string().nullable(),
-      /** Hash of the entities alone, as an export carries it; absent from controllers of protocol version 1. */
+      /** Hash of the entities alone, as in an export. Controllers with protocol version 1 do not send it. */
       entitiesSha256: z.string().optional(),
     }),
   },
   'model.compare': {
     summary:
-      'Starts a comparison of the models of all members, without waiting for its end. It raises or ends the alarm `model-differs`.',
+      'Starts a comparison of the models of all members, and returns immediately. The comparison raises or clears the alarm `model-differs`.',
     to: 'leader',
     changes: false,
     since: 2,
@@ -297,7 +297,7 @@ export const apiVerbs = {
     result: z.object({}),
   },
   'loss.acknowledge': {
-    summary: 'Ends the alarm `voted-after-loss` of a member, after an operator has compared the models.',
+    summary: 'Clears the alarm `voted-after-loss` of a member, after an operator has compared the models.',
     to: 'node',
     changes: true,
     since: 5,
@@ -309,7 +309,7 @@ export const apiVerbs = {
   },
   'cluster.bootstrap': {
     summary:
-      'Lets a blank controller with `--bootstrap-expect` begin a cluster although an earlier one had this name. Refused with `cluster-exists` while a member is heard.',
+      'Allows a blank controller that runs with `--bootstrap-expect` to form a cluster, although a cluster with this name has existed before. Refused with `cluster-exists` while a member of that cluster is reachable.',
     to: 'node',
     changes: true,
     since: 5,
@@ -321,7 +321,7 @@ export const apiVerbs = {
     to: 'node',
     changes: true,
     params: z.object({
-      /** Name of the file in the controller's backup folder. Default: a name made from the time. */
+      /** Name of the file in the controller's backup folder. By default, the name is derived from the current time. */
       name: backupNameSchema.optional(),
     }),
     result: z.object({ path: z.string(), sizeBytes: z.number(), sha256: z.string(), position: positionSchema }),
@@ -334,7 +334,8 @@ export const apiVerbs = {
     result: z.object({ snapshots: z.array(snapshotViewSchema) }),
   },
   'snapshot.verify': {
-    summary: 'Reads a whole snapshot on a controller, and checks it. Refused with `snapshot-invalid`.',
+    summary:
+      'Reads a whole snapshot on a controller, and verifies it. Fails with `snapshot-invalid` if the file is incomplete or damaged.',
     to: 'node',
     changes: true,
     params: z.object({
@@ -345,29 +346,30 @@ export const apiVerbs = {
   },
   'snapshot.open': {
     summary:
-      'Writes a snapshot that the client then fetches with `snapshot.read`. The controller deletes it after a minute without a read.',
+      'Writes a snapshot that the client then fetches with `snapshot.read`. The controller deletes the snapshot if it is not read for a minute.',
     to: 'node',
     changes: true,
     since: 6,
     params: z.object({
-      /** Takes the model as the controller has it, without a quorum. Otherwise it holds every acknowledged write. */
+      /** If true, uses the controller's own model, and needs no quorum. If false, the snapshot contains every acknowledged write. */
       stale: z.boolean().default(false),
     }),
     result: z.object({ id: z.string(), sizeBytes: z.int(), sha256: sha256Schema, position: positionSchema }),
   },
   'snapshot.read': {
-    summary: 'Returns the next piece of a snapshot from `snapshot.open`. Reading at its end deletes it.',
+    summary:
+      'Returns a chunk of a snapshot that was created with `snapshot.open`. A read at the end of the file deletes the snapshot.',
     to: 'node',
     changes: true,
     since: 6,
     params: z.object({ id: requestIdSchema, offset: z.int().min(0) }),
     result: z.object({
-      /** Base64; empty at the end. */
+      /** The chunk in Base64. Empty at the end of the file. */
       data: z.string(),
     }),
   },
   'metrics.recent': {
-    summary: 'Returns the figures that the console draws, about one sample a second, for the last 15 minutes.',
+    summary: 'Returns the metrics that the console charts, for the last 15 minutes, with about one sample per second.',
     to: 'node',
     changes: false,
     since: 6,
@@ -375,23 +377,23 @@ export const apiVerbs = {
     result: z.object({
       /** Age of each sample in milliseconds, oldest first. */
       agesMs: z.array(z.number()),
-      /** For each figure, its value in each sample. */
+      /** The samples of each metric, in the order of `agesMs`. */
       values: z.record(z.string(), z.array(z.number().nullable())),
     }),
   },
   'recovery.begin': {
     summary:
-      'Lets a controller continue alone, on a new timeline, after the quorum was lost for good. Refused if it hears a leader or a quorum, if it was removed, or if a reachable controller holds more.',
+      'Makes a controller the only voter of the cluster, on a new timeline, after the quorum was permanently lost. Refused if the controller can reach a leader or a quorum, if it was removed, or if a reachable controller holds newer entries.',
     to: 'node',
     changes: true,
     params: z.object({
-      /** Reachable members that hold more than this controller, and are left behind nevertheless. */
+      /** Reachable members to leave behind, although they hold newer entries than this controller. */
       leaveBehind: z.array(nodeIdSchema).max(128).default([]),
-      /** Confirms that the controller was removed from the cluster, and is to continue it nevertheless. */
+      /** Allows the recovery on a controller that was removed from the cluster. */
       fromRemoved: z.boolean().default(false),
     }),
     result: z.object({
-      /** Where the new timeline begins. */
+      /** Position at which the new timeline begins. */
       position: positionSchema,
       /** Index of the last entry in the controller's log. */
       lastIndex: z.int(),
@@ -399,20 +401,20 @@ export const apiVerbs = {
       uncommittedKept: z.int(),
       /** The former members, now removed. */
       removed: z.array(z.string()),
-      /** Snapshot of the model before the recovery, on the controller. */
+      /** Path on the controller of the snapshot that was taken before the recovery. */
       backup: z.string(),
     }),
   },
   'restore.stage': {
     summary:
-      'Sends the leader a file that is to be restored, piece by piece, and returns the progress. A file that a member has already is fetched from there.',
+      'Uploads a snapshot to the leader for a restore, one chunk per request, and returns the progress. If a member already has the file, the leader fetches it from that member.',
     to: 'leader',
     changes: true,
     params: z.object({
       /** Hash of the whole file. */
       sha256: sha256Schema,
       sizeBytes: z.int().min(1),
-      /** One piece of the file, accepted only if it begins at `receivedBytes`. Leave it out to ask for the progress. */
+      /** One chunk of the file, which must begin at `receivedBytes`. Omit it to ask only for the progress. */
       chunk: z
         .object({
           offset: z.int().min(0),
@@ -424,12 +426,13 @@ export const apiVerbs = {
     result: z.object({
       node: nodeIdSchema,
       state: stagedStateSchema,
-      /** Offset of the next piece. */
+      /** Offset of the next chunk. */
       receivedBytes: z.int().min(0),
     }),
   },
   'restore.take': {
-    summary: 'Prepares a file in the backup folder of a controller for a restore; the leader fetches it from there.',
+    summary:
+      'Stages a file from the backup folder of a controller for a restore. The leader then fetches the file from that controller.',
     to: 'node',
     changes: true,
     params: z.object({ name: backupNameSchema }),
@@ -453,7 +456,7 @@ export const apiVerbs = {
   },
   'operation.cancel': {
     summary:
-      'Cancels a running operation, and undoes its steps. Refused with `not-cancellable` after the step that cannot be undone.',
+      'Cancels a running operation, and undoes its steps. Refused with `not-cancellable` once a step that cannot be undone has begun.',
     to: 'leader',
     changes: true,
     since: 2,
@@ -468,7 +471,7 @@ export const apiVerbs = {
     since: 2,
     params: z.object({ id: z.string() }),
     result: operationPlanSchema.extend({
-      /** `anew`: from the beginning; `forward`: from the failed step; `back`: continues undoing; `none`: it is running. */
+      /** `anew` starts again, `forward` continues at the failed step, `back` continues the rollback; `none` if it is running. */
       how: z.enum(['anew', 'forward', 'back', 'none']),
     }),
   },
@@ -482,7 +485,7 @@ export const apiVerbs = {
     result: operationViewSchema,
   },
   'history.list': {
-    summary: 'Lists past events, newest first, in pages. Works without a leader too.',
+    summary: 'Lists past events, newest first, in pages. Does not need a leader.',
     to: 'any',
     changes: false,
     since: 2,
@@ -490,7 +493,7 @@ export const apiVerbs = {
     result: historyPageSchema,
   },
   'log.level': {
-    summary: 'Sets which lines a controller logs, or returns the level if `level` is absent.',
+    summary: 'Sets the log level of a controller. Without `level`, returns the current level.',
     to: 'node',
     changes: true,
     since: 2,
@@ -501,7 +504,7 @@ export const apiVerbs = {
     }),
     result: z.object({
       level: logLevelSchema,
-      /** When the level returns to its start value, in milliseconds since 1970; null: never by itself. */
+      /** Time at which the configured level is restored, in milliseconds since 1970. Null if the level does not expire. */
       until: z.number().nullable(),
     }),
   },
@@ -514,13 +517,13 @@ export const apiVerbs = {
     result: z.object({
       /** Null if the controller has no such file. */
       publicKey: z.string().nullable(),
-      /** Whether it has a creds file that it can replace. */
+      /** Whether the controller has a creds file that it can replace. */
       mayReplace: z.boolean(),
     }),
   },
   'key.create': {
     summary:
-      'Lets a controller create its next key, and returns the public half. The seed never leaves the controller.',
+      'Makes a controller create its next key, and returns the public key. The seed never leaves the controller.',
     to: 'node',
     changes: true,
     since: 6,
@@ -529,7 +532,7 @@ export const apiVerbs = {
   },
   'key.switch': {
     summary:
-      'Lets a controller connect again with this key: the one in its file, or with `jwt` the one that it has just created. Refused if NATS does not accept the key.',
+      'Makes a controller reconnect with the given key. Without `jwt`, this must be the key in its file. With `jwt`, it must be the key from `key.create`. Refused if NATS does not accept the key.',
     to: 'node',
     changes: true,
     since: 6,
@@ -577,11 +580,11 @@ export const apiRequestSchema = z.object({
   v: z.int(),
   requestId: requestIdSchema,
   /**
-   * For the later changes of one command, numbered `ID-2`, `ID-3` and so on: `ID`. History and undo treat these changes as
-   * one. Not needed if `ID` is a UUID.
+   * Id of the first request of a command that makes several changes. History and undo treat these changes as one. Not
+   * needed if that id is a UUID.
    */
   partOf: requestIdSchema.optional(),
-  /** Where the request came from: kept in the record of the operation. */
+  /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),
   params: z.unknown(),
 });

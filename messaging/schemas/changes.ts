@@ -21,16 +21,16 @@ export const pastChangeSchema = z.object({
   position: positionSchema,
   /** Id of the request. A command that makes several changes numbers them: `ID`, `ID-2`, `ID-3`. */
   requestId: z.string(),
-  /** Name of the operator: the token of the subject, which NATS permissions bind. */
+  /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   by: z.string(),
-  /** Milliseconds since 1970, by the clock of the leader that took the request. */
+  /** Milliseconds since 1970, by the clock of the leader that accepted the request. */
   at: z.number(),
   type: changeCountSchema.shape.type,
   /** The entity after the change; for a deletion, its last state. */
   entity: entitySchema,
-  /** The entity before the change; null if there was none, absent if that is no longer known. */
+  /** The entity before the change. Null if it did not exist, and absent if its earlier state is unknown. */
   before: contentSchema.nullable().optional(),
-  /** Counts of all changes of the command; in the history of one entity, only of that entity's change. */
+  /** Counts of all changes of the command. In the history of one entity, only the change of that entity is counted. */
   counts: z.array(changeCountSchema),
 });
 export type PastChange = z.infer<typeof pastChangeSchema>;
@@ -43,7 +43,7 @@ export const undoStepSchema = z.object({
   type: changeCountSchema.shape.type,
   kind: entityKindSchema,
   id: entityIdSchema,
-  /** Null where there is no entity. */
+  /** The entity before the undo, or null if it does not exist. */
   before: contentSchema.nullable(),
   after: contentSchema.nullable(),
 });
@@ -63,13 +63,13 @@ export const undoPlanSchema = z.object({
   change: pastChangeSchema,
   /** Counts of the changes that the undo would make. */
   counts: z.array(changeCountSchema),
-  /** The first of the entities that would change. */
+  /** The entities that would change, up to 100. */
   steps: z.array(undoStepSchema),
-  /** The first of the reasons against it. */
+  /** The conflicts that prevent the undo, up to 20. */
   obstacles: z.array(undoObstacleSchema),
   /** Whether `model.undo` with the same parameters would be carried out. */
   mayRun: z.boolean(),
-  /** Position of the model for which this was found. */
+  /** Position of the model when the plan was made. */
   position: positionSchema,
 });
 export type UndoPlan = z.infer<typeof undoPlanSchema>;

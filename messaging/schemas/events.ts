@@ -15,7 +15,7 @@ const common = {
   /** RFC 3339. */
   timestamp: z.string(),
   event_id: z.string(),
-  /** Timeline of the model at the publisher; absent if it had none, or if `position` contains it. */
+  /** Timeline of the publisher's model. Absent if the publisher has no model, or if the event has a `position`. */
   timeline: timelineSchema.optional(),
 };
 
@@ -62,17 +62,17 @@ export const clusterEventSchema = z.object({
   position: positionSchema.optional(),
   term: z.int().optional(),
   leaderId: z.string().nullable().optional(),
-  /** `leadership.lost`: index of the last change whose event this leader published. */
+  /** In `leadership.lost`, the index of the last change that this leader published. */
   publishedIndex: z.int().optional(),
-  /** `writes.resumed`: the leader before this one, if it is known. */
+  /** In `writes.resumed`, the previous leader, if it is known. */
   previousLeaderId: z.string().optional(),
-  /** `writes.resumed`: how long no leader could commit, in milliseconds. */
+  /** In `writes.resumed`, the time during which no leader could commit, in milliseconds. */
   waitedMs: z.number().optional(),
-  /** `writes.resumed`: the leader before this one asked it to take over. */
+  /** In `writes.resumed`, whether the previous leader transferred its leadership. */
   handedOver: z.boolean().optional(),
-  /** `controller.started`: how long the controller did not run, in milliseconds; absent at its first start. */
+  /** In `controller.started`, how long the controller was down, in milliseconds. Absent at its first start. */
   downMs: z.number().optional(),
-  /** `operation.started`, `operation.finished` */
+  /** In `operation.started` and `operation.finished`, the operation concerned. */
   operation: z.object({ id: z.string(), state: z.string() }).optional(),
   peers: z
     .array(
@@ -84,7 +84,7 @@ export const clusterEventSchema = z.object({
       }),
     )
     .optional(),
-  /** One sentence for people. */
+  /** A human-readable description. */
   message: z.string().optional(),
 });
 export type ClusterEvent = z.infer<typeof clusterEventSchema>;
@@ -92,7 +92,10 @@ export type ClusterEvent = z.infer<typeof clusterEventSchema>;
 export const routerEventSchema = z.object({
   ...common,
   namespace: z.literal('router'),
-  /** `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`, `router-rejection-cleared`. */
+  /**
+   * One of `router-online`, `router-offline`, `router-hello-refused`, `router-endpoints-refused`, `router-change-rejected`
+   * and `router-rejection-cleared`.
+   */
   event_type: z.string(),
   router_id: z.string(),
   router_online: z.boolean(),
@@ -123,7 +126,7 @@ export const alertEventSchema = z.object({
   message: z.string(),
   details: z.array(z.string()),
   related_entities: z.record(z.string(), z.string()),
-  /** The alarm of a controller that begins or ends with this event; absent in alerts of routers. */
+  /** The alarm that a controller raised or cleared. Absent in alerts from routers. */
   alarm: z.object({ code: z.string(), state: z.enum(['raised', 'ended']) }).optional(),
 });
 export type AlertEvent = z.infer<typeof alertEventSchema>;

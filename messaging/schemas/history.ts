@@ -7,16 +7,16 @@ import { eventSchema } from './events.js';
 const timeSchema = z.number().min(0);
 
 export const historyParamsSchema = z.object({
-  /** Only events from this time on, in milliseconds since 1970. */
+  /** Returns only events at or after this time, in milliseconds since 1970. */
   since: timeSchema.optional(),
-  /** Only events before this time, in milliseconds since 1970. */
+  /** Returns only events before this time, in milliseconds since 1970. */
   until: timeSchema.optional(),
-  /** Default: all kinds. */
+  /** Defaults to all kinds. */
   kinds: z.array(z.enum(historyKinds)).min(1).max(historyKinds.length).optional(),
-  /** Continues after the pages that were read; leave it out for the newest events. */
+  /** The point at which the previous page ended. Omit it to get the newest events. */
   before: z
     .object({
-      /** The last event that is not a change of the model. */
+      /** The oldest event read so far that is not a change of the model. */
       event: z
         .object({
           /** The event's `timestamp`, in milliseconds since 1970. */
@@ -25,7 +25,7 @@ export const historyParamsSchema = z.object({
           id: z.string().max(256),
         })
         .optional(),
-      /** The lowest index of a change of the model. */
+      /** The lowest index among the changes of the model read so far. */
       change: z.int().min(1).optional(),
     })
     .optional(),
@@ -36,7 +36,7 @@ export const historyPageSchema = z.object({
   /** Newest first. */
   events: z.array(eventSchema),
   more: z.boolean(),
-  /** Time of the oldest event that the controller keeps, in milliseconds since 1970; null: it keeps none. */
+  /** Time of the oldest event that the controller keeps, in milliseconds since 1970. Null if it keeps none. */
   keptSince: z.number().nullable(),
 });
 export type HistoryPage = z.infer<typeof historyPageSchema>;

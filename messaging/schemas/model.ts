@@ -13,9 +13,9 @@ export const entitySchema = z.object({
   kind: entityKindSchema,
   id: entityIdSchema,
   name: entityNameSchema,
-  /** Counts the changes of the entity, from 1. Used for compare-and-set. */
+  /** Starts at 1, and increases with each change of the entity. Used for compare-and-set. */
   version: z.int().min(1),
-  /** Milliseconds since 1970, stamped by the leader. */
+  /** Milliseconds since 1970, by the clock of the leader. */
   createdAt: z.number(),
   updatedAt: z.number(),
   tags: z.record(z.string(), z.string()),
@@ -72,12 +72,12 @@ export const entityTypeOfKind: Readonly<Record<string, string>> = {
 /** A change of the model, as stored in the journal and sent to routers. */
 export const modelChangeSchema = z.object({
   position: positionSchema,
-  /** Index of the model change before this one in the same timeline; 0 if there is none. */
+  /** Index of the previous change in the same timeline, or 0 if there is none. */
   previousIndex: z.int().min(0),
   type: z.enum(['created', 'updated', 'deleted']),
   /** The entity after the change; for a deletion, its last state. */
   entity: entitySchema,
-  /** When it was changed, and by whom; only in answers to `model.changes`, and not from older controllers. */
+  /** Time of the change. `at` and `by` appear only in answers to `model.changes`, and older controllers do not send them. */
   at: z.number().optional(),
   by: z.string().optional(),
 });

@@ -38,7 +38,7 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
     workflow: z.literal('restore'),
     sha256: sha256Schema,
     sizeBytes: z.int().min(1),
-    /** Name of the file, for titles. */
+    /** Name of the file, as shown in the title of the operation. */
     name: z.string().min(1).max(255),
   }),
   /** A standalone controller becomes the first member of a cluster. Default for `node`: the controller that runs the workflow. */
@@ -110,7 +110,7 @@ export const findingSchema = z.object({
   check: z.string(),
   outcome: orNewer(z.enum(['ok', 'warn', 'fail'])),
   sentence: z.string(),
-  /** Remedy; empty where the outcome is ok. */
+  /** How to fix the problem. Empty if the outcome is `ok`. */
   remedy: z.string(),
 });
 export type Finding = z.infer<typeof findingSchema>;
@@ -127,7 +127,7 @@ export type Impact = z.infer<typeof impactSchema>;
 
 export const stepRecordSchema = z.object({
   step: z.string(),
-  /** One sentence for people. */
+  /** A human-readable description of the step. */
   title: z.string(),
   state: orNewer(z.enum(['pending', 'running', 'done', 'failed', 'skipped'])),
   detail: z.string(),
@@ -146,11 +146,11 @@ const newerParametersSchema = z.looseObject({ workflow: newerNameSchema });
 export const operationViewSchema = z.object({
   id: identifierSchema,
   parameters: z.union([operationParametersSchema, newerParametersSchema]),
-  /** Description of the operation, a phrase that begins with a verb. Controllers add it to their answers; it is not stored. */
+  /** A description that begins with a verb. Controllers add it to their answers, but do not store it. */
   title: z.string().optional(),
-  /** Result of a successful operation; added like `title`. */
+  /** A description of the result of a successful operation. Like `title`, it is not stored. */
   outcome: z.string().optional(),
-  /** Name of the operator: the token of the subject, which NATS permissions bind. */
+  /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   requestedBy: z.string(),
   /** User and machine of the operator, as stated by the client. */
   origin: originSchema.nullable().optional(),
@@ -166,9 +166,9 @@ export const operationViewSchema = z.object({
   steps: z.array(stepRecordSchema),
   verifications: z.array(stepRecordSchema),
   error: wireErrorSchema.nullable(),
-  /** A cancellation was requested and accepted; completed steps are undone. */
+  /** Present if the operation was cancelled. Its completed steps are then undone. */
   cancellation: z.object({ by: z.string(), origin: originSchema.nullable(), at: z.number() }).optional(),
-  /** Each time that the operation failed and was resumed. */
+  /** One entry for each time that the operation was resumed after a failure. */
   resumptions: z
     .array(
       z.object({
@@ -176,7 +176,7 @@ export const operationViewSchema = z.object({
         by: z.string(),
         origin: originSchema.nullable(),
         at: z.number(),
-        /** `anew`: from the beginning; `forward`: from the failed step; `back`: continue undoing. */
+        /** `anew` starts again, `forward` continues at the failed step, and `back` continues the rollback. */
         how: orNewer(z.enum(['anew', 'forward', 'back'])),
         // The failure before this resumption.
         after: wireErrorSchema.nullable(),
@@ -199,7 +199,7 @@ export type Operation = z.infer<typeof operationSchema>;
 /** The answer to a dry run. */
 export const operationPlanSchema = z.object({
   parameters: workflowParametersSchema,
-  /** Short description that begins with a verb; absent from older controllers. */
+  /** A description that begins with a verb. Older controllers do not send it. */
   title: z.string().optional(),
   findings: z.array(findingSchema),
   before: impactSchema,
@@ -209,7 +209,7 @@ export const operationPlanSchema = z.object({
   mayRun: z.boolean(),
   /** Text to type as confirmation, such as the controller's id. */
   confirmation: z.string(),
-  /** For a restore: the first of the entities that it would create (restore), update or delete. */
+  /** For a restore, the entities that it would create, update or delete. A long list is truncated. */
   entities: z
     .array(z.object({ type: z.enum(['created', 'updated', 'deleted']), kind: z.string(), name: z.string() }))
     .optional(),

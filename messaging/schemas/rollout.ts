@@ -16,18 +16,18 @@ export const rejectionSchema = z.object({
   version: z.int().min(1),
   /** Position at which the entity reached the router. Absent if it was part of the model with which the router started. */
   position: positionSchema.optional(),
-  /** For operators. Longer texts are cut to 256 characters. */
+  /** An explanation for operators. It is truncated to 256 characters. */
   reason: z.string(),
 });
 export type Rejection = z.infer<typeof rejectionSchema>;
 
 /** What a router's program has done with the changes that it received. */
 export const appliedSchema = z.object({
-  /** Every change up to this position is applied or rejected; null: the program has not finished its first model yet. */
+  /** The program has applied or rejected every change up to this position. Null until it has processed its first model. */
   position: positionSchema.nullable(),
   /** Entities whose newest change the program has rejected, newest first. */
   rejected: z.array(rejectionSchema).max(rejectionsReportedMax),
-  /** Number of rejected entities, including those that the list has no room for. */
+  /** Number of rejected entities, including those that do not fit into `rejected`. */
   rejectedCount: z.int().min(0),
 });
 export type Applied = z.infer<typeof appliedSchema>;
@@ -35,7 +35,7 @@ export type Applied = z.infer<typeof appliedSchema>;
 const rejectedEntity = {
   kind: entityKindSchema,
   id: entityIdSchema,
-  /** The id, if the entity no longer exists. */
+  /** Name of the entity, or its id if the entity no longer exists. */
   name: z.string(),
 };
 
@@ -45,7 +45,7 @@ export const rolloutSchema = z.object({
   /** Each router is counted once. */
   counts: z.object({
     applied: z.int(),
-    /** Routers that hold the change, and whose program does not report. */
+    /** Routers that hold the change, but whose program does not report whether it has applied changes. */
     received: z.int(),
     rejected: z.int(),
     /** Online routers that have not reached the position yet. */
@@ -63,9 +63,9 @@ export const rolloutSchema = z.object({
 export type Rollout = z.infer<typeof rolloutSchema>;
 
 export const rolloutParamsSchema = z.object({
-  /** Position of a change; the other changes of the same command count too. Default: the newest change. */
+  /** Position of a change, by default the newest one. The other changes of the same command are included. */
   position: positionSchema.optional(),
-  /** Counts every rejection, also those of other changes. */
+  /** Also counts rejections of other changes. */
   allRejections: z.boolean().default(false),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),
@@ -74,7 +74,7 @@ export const rolloutParamsSchema = z.object({
 export const rejectionsSchema = z.object({
   /** Number of online routers that reject at least one entity. */
   routers: z.int(),
-  /** The 20 entities that most routers reject. */
+  /** The 20 entities with the most rejections. */
   entities: z.array(
     z.object({
       ...rejectedEntity,

@@ -26,8 +26,8 @@ export const endpointListSchema = z.object({
   cluster: z.string(),
   clusterId: z.string(),
   /**
-   * Ids of earlier clusters whose routers an operator has told to follow this one. Absent from older controllers, whose list a
-   * router of any cluster id takes if the epoch is higher.
+   * Ids of earlier clusters whose routers this cluster has adopted. Older controllers do not send the field; a router then
+   * accepts the list if its epoch is higher, whatever its cluster id.
    */
   succeeds: z.array(z.string()).optional(),
   position: positionSchema,
@@ -41,7 +41,7 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
   readonly controllers: readonly [Endpoint, ...Endpoint[]];
 };
 
-/** The cluster id in the router's list of controllers. Absent if the router has no list, or is older. */
+/** The cluster id in the router's list of controllers. Absent if the router has no list, or runs an older version. */
 const followedCluster = { clusterId: z.string().max(64).optional() };
 /** Number of entities that the router holds. Absent from older routers. */
 const heldEntities = { entities: z.int().min(0).optional() };
@@ -50,13 +50,13 @@ const appliedByProgram = { applied: appliedSchema.optional() };
 
 export const helloRequestSchema = z.object({
   router: identifierSchema,
-  /** Software version of the router, for people. */
+  /** Software version of the router, for display. */
   version: z.string().max(64),
   protocol: versionRangeSchema,
   indexTypes: z.array(indexTypeSchema).min(1),
-  /** Position of the router's model; null: the router holds none. */
+  /** Position of the router's model, or null if the router has no model. */
   position: positionSchema.nullable(),
-  /** Position of the router's list of controllers; null: it has none. If absent, the answer always contains the list. */
+  /** Position of the router's list of controllers, or null if it has none. If absent, the answer always contains the list. */
   endpoints: positionSchema.nullable().optional(),
   ...followedCluster,
   ...heldEntities,
@@ -74,8 +74,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     protocolVersion: z.int(),
     heartbeatMs: z.number(),
     /**
-     * An {@link EndpointList}, validated separately, so that a bad list does not invalidate the whole answer. Absent if the
-     * router holds a newer one.
+     * The endpoint list. It is validated separately, so that an invalid list does not invalidate the whole answer. Absent if
+     * the router holds a newer list.
      */
     endpoints: z.unknown().optional(),
     /** Position of the answering controller's model. */
@@ -109,7 +109,7 @@ export const heartbeatSchema = z.object({
   v: messageVersionSchema,
   router: identifierSchema,
   incarnation: z.int(),
-  /** Position of the router's model; null: the router holds none yet. */
+  /** Position of the router's model, or null if the router has no model yet. */
   position: positionSchema.nullable(),
   /** Position of the router's list of controllers. */
   endpoints: positionSchema.nullable(),
@@ -120,17 +120,17 @@ export const heartbeatSchema = z.object({
   controller: z.string(),
   protocolVersion: z.int(),
   version: z.string().max(64),
-  /** Scope of the model that the router holds. Default: all of it. */
+  /** Whether the router holds the whole model, which is the default, or only its own part. */
   scope: z.enum(['whole', 'own']).optional(),
   /** The index types that the router understands. */
   indexTypes: z.array(indexTypeSchema).min(1).optional(),
-  /** Present in the answer to `report`. */
+  /** Position and hash of the router's model. Present if the heartbeat answers a `report` message. */
   report: modelReportSchema.optional(),
-  /** May take the place of `report` if the question allowed that. */
+  /** A checksum that the router may send instead of `report`, if the `report` message has `sum` set to true. */
   sum: modelSumSchema.optional(),
   /** Set in the last heartbeat before the router stops. */
   leaving: z.boolean().optional(),
-  /** Counted by the router since its start, e.g. `events`, `gaps`, `duplicates`, `resyncs`. */
+  /** Counters since the router started, such as `events`, `gaps`, `duplicates`, `resyncs`. */
   counters: z.record(z.string(), z.number()),
 });
 export type Heartbeat = z.infer<typeof heartbeatSchema>;
@@ -177,7 +177,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     controller: identifierSchema,
     /** Oldest first, without a gap. */
     changes: z.array(modelChangeSchema),
-    /** Position of the controller's model. Without `more`, no change lies between the last one here and this. */
+    /** Position of the controller's model. If `more` is false, `changes` contains every change up to this position. */
     position: positionSchema,
     more: z.boolean(),
   }),
@@ -185,7 +185,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     v: messageVersionSchema,
     what: z.literal('model'),
     controller: identifierSchema,
-    /** Position of the answering model; equal on all its pages. */
+    /** Position of the model. It is the same on all pages. */
     position: positionSchema,
     entities: z.array(entitySchema),
     /** Null on the last page. */
@@ -195,11 +195,11 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     v: messageVersionSchema,
     what: z.literal('difference'),
     controller: identifierSchema,
-    /** The position that the router named. */
+    /** The position that the router gave as `want.from`. */
     from: positionSchema,
-    /** The beginning of the present timeline. */
+    /** Position at which the current timeline begins. */
     position: positionSchema,
-    /** Turns the model at `from` into the model at `position`; empty after a migration. */
+    /** The changes that turn the model at `from` into the model at `position`. Empty after a migration. */
     changes: z.array(entityDifferenceSchema),
   }),
   /** `snapshot-required`, `behind`, `overloaded` (with `details.retryAfterMs`), `timeline-conflict`, ... */
@@ -210,10 +210,10 @@ export type SyncReply = z.infer<typeof syncReplySchema>;
 /** A router's alarm or refusal, for the operator. It is a request, and is sent again until it is answered. */
 export const routerAlertSchema = z.object({
   v: messageVersionSchema,
-  /** Also the id of the resulting event, so that a repeated alert can be recognised. */
+  /** Id of the alert. The resulting event has the same id, so that a repeated alert can be recognised. */
   id: z.string().min(8).max(64),
   router: identifierSchema,
-  /** `router.endpoints.refused`, `router.timeline.conflict`, ... */
+  /** For example, `router.endpoints.refused` or `router.timeline.conflict`. */
   code: z.string().max(64),
   severity: z.enum(['info', 'warning', 'error']),
   message: z.string().max(1024),
@@ -223,7 +223,7 @@ export type RouterAlert = z.infer<typeof routerAlertSchema>;
 
 export const routerAlertReplySchema = z.object({
   v: messageVersionSchema,
-  /** False: the alert is invalid, so sending it again does not help. */
+  /** False if the alert is invalid. Do not send it again in that case. */
   ok: z.literal([true, false]),
   /** Present if `ok` is false. */
   error: wireErrorSchema.optional(),
@@ -241,7 +241,7 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({
     v: messageVersionSchema,
     what: z.literal('report'),
-    /** True: the heartbeat may carry `sum` instead of `report`. */
+    /** If true, the heartbeat may carry `sum` instead of `report`. */
     sum: z.boolean().optional(),
   }),
   z.object({ v: messageVersionSchema, what: z.literal('reload') }),
@@ -257,16 +257,16 @@ export const routerViewSchema = z.object({
   position: positionSchema.nullable(),
   /** Index of the router's list of controllers; 0 until the router has reported it. */
   endpointsIndex: z.int(),
-  /** Whether the router has the leader's newest change, or kept up with the changes at a heartbeat that is not overdue. */
+  /** Whether the router has the leader's newest change, or was up to date at its last heartbeat, unless the next is overdue. */
   inSync: z.boolean(),
-  /** Why the position does not count: the hash of the router's model is not compared yet, or differs from the cluster's. */
+  /** Set while the hash of the router's model has not been compared with that of the cluster, or differs from it. */
   contents: z.enum(['checking', 'differs']).optional(),
   ...appliedByProgram,
   lastContactMs: z.number(),
   connectedTo: z.string().nullable(),
-  /** Scope of the model that the router holds: the whole, or its own part. */
+  /** Whether the router holds the whole model, or only its own part. */
   scope: z.enum(['whole', 'own']).default('whole'),
-  /** The index types that the router understands; null: not reported yet. */
+  /** The index types that the router understands, or null if it has not reported them yet. */
   indexTypes: z.array(indexTypeSchema).nullable().default(null),
   refused: wireErrorSchema.nullable(),
   counters: z.record(z.string(), z.number()),

@@ -21,17 +21,17 @@ export const progressSchema = z.object({
   state: orNewer(z.enum(['probe', 'replicate', 'snapshot'])),
   match: z.int(),
   next: z.int(),
-  /** Entries that the member is behind the leader's log. */
+  /** Number of entries by which the member is behind the leader's log. */
   lag: z.int(),
-  /** Milliseconds since the member was last heard; null: never since this leader was elected. */
+  /** Milliseconds since the last message from the member. Null if there was none since this leader was elected. */
   lastContactMs: z.number().nullable(),
-  /** Whether the leader hears the member. For a second after an election also true of members that had no time to answer yet. */
+  /** Whether the leader is in contact with the member. For a second after an election, true even without an answer. */
   active: z.boolean(),
-  /** The member's disk is full, so it stores no new commands. Absent: the leader's version does not report this. */
+  /** Whether the member's disk is full, so that it stores no new commands. Older leaders do not report this. */
   full: z.boolean().optional(),
-  /** Milliseconds since the member last acknowledged entries, or had them all. */
+  /** Milliseconds since the member last acknowledged entries, or was last fully caught up. */
   stalledMs: z.number().optional(),
-  /** The highest `stalledMs` that is normal with the timing and the disks of this cluster. Absent: 2,500. */
+  /** The highest normal value of `stalledMs`, given the timing and the disks of this cluster. If absent, assume 2,500. */
   stalledMsMax: z.number().optional(),
 });
 export type ProgressView = z.infer<typeof progressSchema>;
@@ -54,7 +54,7 @@ export const memberSchema = z.object({
   name: z.string(),
   version: z.string(),
   protocol: versionRangeSchema,
-  /** NATS servers through which routers reach it. */
+  /** NATS servers through which routers reach the member. */
   addresses: z.array(z.string()),
   addedAt: z.number(),
 });
@@ -69,7 +69,7 @@ export const heldSchema = z.object({
   commit: z.int(),
   /** Number of entities in the model. */
   entities: z.int(),
-  /** Time of the last change to the model, in milliseconds since 1970; null: not known. */
+  /** Time of the last change to the model, in milliseconds since 1970. Null if it is unknown. */
   lastChangeAt: z.number().nullable(),
   /** The voters, according to the controller's model. */
   voters: z.array(z.string()),
@@ -89,7 +89,7 @@ export const backupStatusSchema = z.object({
   everyMs: z.number(),
   /** Number of backups to keep. */
   keep: z.int(),
-  /** The last backup that was written and verified; null: none yet. */
+  /** The last backup that was written and verified, or null if there is none yet. */
   last: z.object({ at: z.number(), path: z.string(), sizeBytes: z.number(), position: positionSchema }).nullable(),
   /** Time and reason of the last failure; null if the last attempt succeeded. */
   failure: z.object({ at: z.number(), code: z.string(), message: z.string() }).nullable(),
@@ -107,18 +107,18 @@ export const nodeStatusSchema = z.object({
   name: z.string(),
   /** Increases at each start of this controller, which distinguishes a restart from a delayed message. */
   incarnation: z.int(),
-  /** How often the id had been joined again after a removal when this data directory joined; absent for 0. */
+  /** Number of times that the id had been reused when this data directory joined. Absent if it is 0. */
   generation: z.int().min(1).optional(),
   version: z.string(),
   protocol: versionRangeSchema,
-  /** NATS servers through which routers reach it. */
+  /** NATS servers through which routers reach the controller. */
   addresses: z.array(z.string()),
-  /** Address for health and metrics over HTTP, such as `127.0.0.1:4280`; null: not served. */
+  /** HTTP address for health and metrics, such as `127.0.0.1:4280`. Null if they are not served. */
   http: z.string().nullable().default(null),
   state: orNewer(nodeStateSchema),
   /** Among healthy members, the one with the highest priority leads. */
   priority: z.int().min(0).default(0),
-  /** Number of voters with which the cluster is to begin; null: this controller begins no cluster by itself. */
+  /** The value of `--bootstrap-expect`: the number of voters that form a new cluster. Null if it is not set. */
   bootstrapExpect: z.int().min(1).nullable().default(null),
   /** Milliseconds since 1970. */
   at: z.number(),
@@ -127,14 +127,15 @@ export const nodeStatusSchema = z.object({
   sequence: z.int(),
   position: positionSchema.nullable(),
   /**
-   * The newest timeline with which a log of this cluster is known to have begun. A member reports the timeline of its own log; a
-   * controller that a recovery left behind reports the timeline that replaced it.
+   * A member reports the timeline in which its log began. A controller that was left behind by a recovery reports the
+   * timeline that the recovery began.
    */
   logTimeline: timelineSchema.nullable().default(null),
-  /** Present for members, and for removed ones that no recovery left behind; null if there is nothing to recover. */
+  /** The data that a recovery could use. Null unless this is a member, or a removed member that no recovery has left behind. */
   held: heldSchema.nullable().default(null),
-  /** True if the data directory was found to be a copy during the present timeline. */
+  /** True if the data directory was found to be a copy during the current timeline. */
   copied: z.boolean().optional(),
+  /** Members that have stopped publishing their status, with the state of their logs in the last status. */
   silent: z.array(silentMemberSchema).default([]),
   raft: z
     .object({
@@ -151,13 +152,13 @@ export const nodeStatusSchema = z.object({
       /** Leader only. */
       progress: z.array(progressSchema),
       transferringTo: z.string().nullable(),
-      /** For a leader: whether it hears a quorum of voters. For a follower: whether it hears a leader. */
+      /** Whether a leader is in contact with a quorum of voters, or a follower with a leader. */
       hasQuorum: z.boolean(),
-      /** For a member that lost entries and has no leader: the controllers whose answers it needs before it votes again. */
+      /** If the member has lost entries and there is no leader, the controllers that must answer before it votes again. */
       waitsFor: z.array(z.string()).optional(),
       /** Leader only: milliseconds for which entries have waited without any commit. */
       stalledMs: z.number().optional(),
-      /** Leader only: the `stalledMs` from which writes count as failing, given the timing and the disks. Absent: 1,000. */
+      /** Leader only: the value of `stalledMs` at which writes count as failing. If absent, assume 1,000. */
       stalledMsMax: z.number().optional(),
     })
     .nullable(),
@@ -166,7 +167,7 @@ export const nodeStatusSchema = z.object({
   gates: z.array(z.string()).default([]),
   /** Index of the newest model change that this controller has published as leader. */
   publishedIndex: z.int(),
-  /** Number of connected routers, and of all known routers. On the leader also of those that reject an entity, if any. */
+  /** Numbers of online routers and of all known routers. The leader adds `rejecting` if any router rejects an entity. */
   routers: z.object({ online: z.int(), known: z.int(), rejecting: z.int().optional() }),
   /** Counters since the start. Readers calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
@@ -176,19 +177,19 @@ export const nodeStatusSchema = z.object({
     commitP99Ms: z.number().nullable(),
     syncP50Ms: z.number().nullable(),
     syncP99Ms: z.number().nullable(),
-    /** The slowest of the last three syncs, or the one under way; absent if that is below 100 ms. */
+    /** Duration of the slowest of the last three syncs and the sync in progress. Absent if it is below 100 ms. */
     slowSyncMs: z.number().optional(),
   }),
   storage: z
     .object({ raftBytes: z.number(), modelBytes: z.number(), entities: z.record(z.string(), z.int()) })
     .nullable(),
-  /** The connected NATS server, and the number of servers that it reports, itself included. */
+  /** The NATS server that the controller is connected to, and the number of servers in its NATS cluster. */
   nats: z.object({ server: z.string(), servers: z.int() }).optional(),
   /** Scheduled backups; null if none are configured. */
   backup: backupStatusSchema.nullable().default(null),
-  /** Protections that the connection to NATS lacks although it leaves this machine; possible only with --insecure. */
+  /** Protections that the connection to a remote NATS server lacks. Empty unless the controller runs with `--insecure`. */
   insecure: z.array(z.string()).default([]),
-  /** Why this leader or standalone controller takes no writes now; absent if it knows of no reason. */
+  /** The reason why this leader or standalone controller currently refuses writes, if it does. */
   writesRefused: z.object({ code: z.string(), message: z.string(), remedy: z.string() }).optional(),
   operation: z.string().nullable(),
   alarms: z.array(alarmSchema),
