@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 
+import type { PeerVerb } from '../../../node/member/transport/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { madeDocuments, parts, refreshed } from './documents.js';
 import { examplesIn } from './examples.js';
@@ -45,4 +46,37 @@ test('a comment describes its own field, and not a nested one of the same name',
   const rows = parts['outputs']?.().split('\n') ?? [];
   t.true(rows.includes('| `node` | string | The survivor that continues the cluster. |'));
   t.true(rows.includes('| `survivors[].node` | string |'));
+});
+
+test('each variant of a message has the comments of its own fields', (t) => {
+  const rows = parts['syncReplySchema']?.().split('\n') ?? [];
+  const positions = rows.filter((row) => row.startsWith('| `position`'));
+  t.is(new Set(positions).size, 3);
+});
+
+test('a field keeps its comment in a schema that includes it', (t) => {
+  t.regex(parts['verbs']?.() ?? '', /^\| `createdBy` \| string or null \| The controller that wrote/m);
+  t.regex(parts['alertEventSchema']?.() ?? '', /^\| `event_src_id` \| string \| The controller that published/m);
+});
+
+test('docs/protocol.md lists every verb that controllers send to each other', (t) => {
+  // The type makes the build fail until a new verb is added here.
+  const verbs: Record<PeerVerb, true> = {
+    'snapshot.describe': true,
+    'snapshot.chunk': true,
+    'restore.ask': true,
+    'restore.discard': true,
+    'candidate.probe': true,
+    'candidate.prepare': true,
+    'candidate.release': true,
+    'bootstrap.promise': true,
+    'bootstrap.begin': true,
+    'member.return': true,
+    'recovery.claim': true,
+    'history.read': true,
+    'membership.ask': true,
+  };
+  const section = protocol.split('### Requests between controllers')[1]?.split('\n## ')[0] ?? '';
+  const listed = [...section.matchAll(/^\| `([^`]+)` \|/gm)].map(([, verb]) => verb);
+  t.deepEqual(new Set(listed), new Set(Object.keys(verbs)));
 });

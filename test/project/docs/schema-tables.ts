@@ -1,13 +1,11 @@
-/** Tables for people from the schemas that the programs validate with. */
-import { readdirSync, readFileSync } from 'node:fs';
-import path from 'node:path';
+/** Generates the manual's tables of fields from the schemas that the programs use for validation. */
 import * as z from 'zod';
-import { checkoutRoot } from '../../support/checkout.js';
+import { FieldComments } from './field-comments.js';
 
 /** The part of JSON Schema that zod writes for our schemas. */
 interface Node {
   readonly $ref?: string;
-  /** Says what it is where its form does not. */
+  /** Describes a type that its structure does not explain. */
   readonly title?: string;
   readonly type?: string | readonly string[];
   readonly properties?: Readonly<Record<string, Node>>;
@@ -36,32 +34,33 @@ interface Field {
 }
 
 export interface NamedSchema {
-  /** How the documents call it. */
+  /** The name of the schema in the manual. */
   readonly title: string;
   readonly schema: z.ZodType;
 }
 
 export class SchemaTables {
   readonly #named: readonly NamedSchema[];
-  readonly #comments = commentsInSchemas();
+  readonly #comments = new FieldComments();
   readonly #identifierPattern: string;
 
-  /** Where one of the named schemas is used in another, the other's table names it. */
+  /** A field whose type is one of the named schemas is shown as a link to that schema. */
   constructor(named: Readonly<Record<string, NamedSchema>>, identifierPattern: string) {
     this.#named = Object.values(named);
     this.#identifierPattern = identifierPattern;
   }
 
   /**
-   * Rows for every field, nested ones as `outer.inner`. `source`: the name of the schema in the source, where its comments
-   * stand. `io`: a field with a default is optional in a request, and always present in a result.
+   * Returns a table with a row for every field, or a link for a named schema. Nested fields appear as `outer.inner`. `source`
+   * is the name of the schema in the source, which is needed to find its comments. `io` matters because a field with a default
+   * is optional in a request, but always present in a result.
    */
   of(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
     const known = this.#named.find((each) => each.schema === schema);
     return known === undefined ? this.named(schema, source, io) : `${link(known.title)}.`;
   }
 
-  /** The same, also where the schema itself is one of the named. */
+  /** Like `of`, but returns the table even for a named schema. */
   named(schema: z.ZodType, source: string, io: 'input' | 'output'): string {
     const registry = z.registry<{ id?: string }>();
     for (const each of this.#named) if (each.schema !== schema) registry.add(each.schema, { id: each.title });
@@ -77,17 +76,17 @@ export class SchemaTables {
         .map((variant) => {
           const fixed = Object.entries(variant.properties ?? {}).filter(([, field]) => field.const !== undefined);
           const when = fixed.map(([name, field]) => `\`${name}\` is \`${JSON.stringify(field.const)}\``).join(' and ');
-          return `Where ${when}:\n\n${this.#render(variant, source)}`;
+          return `Where ${when}:\n\n${this.#render(variant, `${source}:${fixed[0]?.[1].const}`)}`;
         })
         .join('\n\n');
     }
     const fields = this.#fields(node, source, '');
     if (fields.length === 0) return 'No fields.';
-    // The check of released promises (test/project/released/surface.mjs) reads these tables, so few fields are one too.
+    // The check of released promises (test/project/released/surface.mjs) reads only tables, so even one field gets a table.
     const rows = fields.map(
       ({ name, type, said }) => `| \`${name}\` | ${type} |${said === '' ? '' : ` ${said.replaceAll('|', '\\|')} |`}`,
     );
-    return ['| field | type | |', '| --- | --- | --- |', ...rows].join('\n');
+    return ['| field | type | description |', '| --- | --- | --- |', ...rows].join('\n');
   }
 
   #fields(node: Node, source: string, prefix: string): Field[] {
@@ -95,7 +94,7 @@ export class SchemaTables {
       const { inner, orNull } = withoutNull(field);
       const optional =
         node.required?.includes(name) === true ? '' : field.default === undefined ? 'may be left out' : '';
-      const comment = this.#comments.get(`${source}.${prefix.replaceAll('[]', '')}${name}`) ?? '';
+      const comment = this.#comments.of(`${source}.${prefix.replaceAll('[]', '')}${name}`) ?? '';
       const preset = field.default === undefined ? '' : `default ${code(JSON.stringify(field.default))}`;
       const given = optional === '' ? preset : optional;
       const said = comment === '' || given === '' ? `${comment}${given}` : `${comment.replace(/\.$/, '')} (${given})`;
@@ -141,7 +140,7 @@ export class SchemaTables {
   }
 }
 
-/** Zod writes what may be null in two ways: as one of two schemas, and as one of two types. */
+/** Zod represents a nullable value in two ways: as a choice of two schemas, or as a choice of two types. */
 function withoutNull(node: Node): { inner: Node; orNull: boolean } {
   const [one, other] = node.anyOf ?? [];
   if (one !== undefined && other?.type === 'null' && node.anyOf?.length === 2) return { inner: one, orNull: true };
@@ -151,7 +150,7 @@ function withoutNull(node: Node): { inner: Node; orNull: boolean } {
   return { inner: node, orNull: false };
 }
 
-/** Bounds of a safe integer say nothing to a reader. */
+/** Omits the bounds of a safe integer, which are of no use to a reader. */
 function limits(least: number | undefined, most: number | undefined, unit: string): string {
   const low = least === undefined || least <= Number.MIN_SAFE_INTEGER ? undefined : least;
   const high = most === undefined || most >= Number.MAX_SAFE_INTEGER ? undefined : most;
@@ -166,33 +165,4 @@ function code(value: string): string {
 
 export function link(title: string): string {
   return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
-}
-
-/** The comments above the fields, by `schema.outer.inner`. They are read from the source, so that each is written once. */
-function commentsInSchemas(): ReadonlyMap<string, string> {
-  const messaging = path.join(checkoutRoot, 'messaging');
-  const files = [
-    ...readdirSync(path.join(messaging, 'schemas')).map((name) => path.join(messaging, 'schemas', name)),
-    ...['position.ts', 'errors.ts', 'protocol.ts'].map((name) => path.join(messaging, name)),
-    path.join(checkoutRoot, 'test', 'project', 'docs', 'json-output.ts'),
-    path.join(checkoutRoot, 'test', 'project', 'docs', 'json-output-local.ts'),
-  ];
-  const found = new Map<string, string>();
-  for (const file of files) {
-    let schema = '';
-    let comment = '';
-    let fields: { readonly indent: number; readonly name: string }[] = [];
-    for (const line of readFileSync(file, 'utf8').split('\n')) {
-      schema = /^(?:export )?const (\w+) = /.exec(line)?.[1] ?? /^ {2}'([\w.]+)': \{$/.exec(line)?.[1] ?? schema;
-      const indent = line.search(/\S/);
-      // A comment belongs to the field at its own depth, not to a nested one of the same name.
-      if (indent !== -1) fields = fields.filter((each) => each.indent < indent);
-      const name = /^\s+(\w+):/.exec(line)?.[1];
-      if (name !== undefined) fields.push({ indent, name });
-      if (name !== undefined && comment !== '')
-        found.set([schema, ...fields.map((each) => each.name)].join('.'), comment);
-      comment = /^\s+\/\*\* (.*) \*\/$/.exec(line)?.[1]?.replace(/\{@link (\w+)\}/g, '`$1`') ?? '';
-    }
-  }
-  return found;
 }
