@@ -87,8 +87,8 @@ export const errorTable = {
     true,
   ),
   'no-leader': entry(
-    'The cluster has no leader now.',
-    'Wait for the election. If there is still no leader after some seconds, check which voters are unreachable: `quorate members`.',
+    'The cluster currently has no leader.',
+    'Wait for the election. If there is still no leader after a few seconds, check which voters are unreachable: `quorate members`.',
     true,
   ),
   'leadership-lost': entry(
@@ -116,7 +116,7 @@ export const errorTable = {
   ),
   'id-used': entry(
     'The id belonged to a removed member.',
-    'Join a blank controller under it with `quorate members join ID`, or give the controller a new id.',
+    'Join a blank controller under this id with `quorate members join ID`, or give the controller a new id.',
   ),
   stopping: entry('The controller is stopping.', 'Send the request to another controller.', true),
   paused: entry(
@@ -132,7 +132,7 @@ export const errorTable = {
   ),
   'name-taken': entry('Another entity of this kind has this name.', 'Choose another name.'),
   'version-mismatch': entry(
-    'The entity has changed: it no longer has the version in the request.',
+    'The entity has changed, and no longer has the version that the request expects.',
     'Read the entity again, make your change to the new version, and retry.',
   ),
   'still-referenced': entry('Other entities refer to this one.', 'Delete or change those entities first.'),
@@ -160,7 +160,7 @@ export const errorTable = {
   ),
   // versions
   'newer-command': entry(
-    'The log or the model contains data of a newer version. This controller does not understand it, and stopped.',
+    'The log or the model contains data of a newer version. This controller does not understand that data, and has stopped.',
     'Install the version of the other members (`quorate members` shows it) and start the controller again on the same directory. Nothing was lost.',
   ),
   'undecodable-command': entry(
@@ -178,7 +178,7 @@ export const errorTable = {
   ),
   'not-writable': entry(
     'The data directory, or a file in it, belongs to another user.',
-    'Make the user of the controller its owner: `chown -R USER DIR`.',
+    'Make the user that runs the controller the owner of the directory: `chown -R USER DIR`.',
   ),
   'address-in-use': entry(
     'Another process already listens on this address.',
@@ -213,8 +213,8 @@ export const errorTable = {
     'Start that version instead. Nothing was changed.',
   ),
   'ambiguous-state': entry(
-    'The controller cannot start safely, because the contents of its data directory do not fit together.',
-    'Do what the message says.',
+    'The controller cannot start safely, because the contents of its data directory are inconsistent.',
+    'Follow the instructions in the message.',
   ),
   'storage-full': entry(
     'The disk of a controller is full.',
@@ -222,7 +222,7 @@ export const errorTable = {
     true,
   ),
   'data-dir-lost': entry(
-    'The files of a running controller were deleted, replaced or mounted over. It is out of service.',
+    'The files of a running controller were deleted, replaced or hidden by a mount. The controller is out of service.',
     'Do not stop it yet. Save the model that it still holds with `quorate snapshot create --node ID`; `quorate status` shows how to continue.',
   ),
   'read-only-disk': entry(
@@ -235,7 +235,7 @@ export const errorTable = {
   ),
   'out-of-memory': entry('The system has no free memory.', 'Free memory, or raise the limit of the process.'),
   'permission-denied': entry(
-    'The process may not use a file or directory.',
+    'The process does not have permission to use a file or directory.',
     'Check the owner and mode of the path and of the directories above it: `namei -l PATH`.',
   ),
   'invalid-path': entry('A path does not lead to a usable file or directory.', 'Correct the path, or create it.'),

@@ -14,15 +14,16 @@ export const routerLogCodes = {
   },
   'router.message.failed': {
     meaning: 'A message of a controller could not be handled because of an error in the client; it was dropped.',
-    remedy: 'Report it with the line; the router requests what it missed.',
+    remedy: 'Report the error, and include this log line. The router requests any data that it missed.',
   },
   'router.handler.failed': {
-    meaning: 'A change handler of the program that uses the client threw an error.',
+    meaning: "A change handler of the router's program threw an error.",
     remedy: 'Fix the program. The client continues, and does not report the change again.',
   },
   'router.change.rejected': {
-    meaning: 'The apply handler of the program rejected a change. The controllers are told, and it is offered again.',
-    remedy: 'Remove the cause that the line names, or take the change back with `quorate model undo CHANGE`.',
+    meaning:
+      'The apply handler of the program rejected a change. The client informs the controllers, and retries the change.',
+    remedy: 'Fix the reported cause, or undo the change with `quorate model undo CHANGE`.',
   },
   'router.model.ignored': {
     meaning:
@@ -30,21 +31,24 @@ export const routerLogCodes = {
     remedy: 'Check the disk and the data directory of the router. The file is kept as `model.ignored.json`.',
   },
   'router.model.unsaved': {
-    meaning: 'The model could not be written to disk; after a restart the router begins with an older one, or none.',
+    meaning:
+      'The model could not be written to disk; after a restart, the router starts with an older model or with none.',
     remedy: 'Check that its data directory is writable and has free space.',
   },
   'router.model.kept': {
-    meaning: 'A new timeline took entities or versions away, so the router kept its previous model in a file.',
-    remedy: 'Do nothing after an intended restore. To get the entities back, give that file to `quorate import FILE`.',
+    meaning:
+      'A new timeline lacks entities or versions that the router held, so the router kept its previous model in a file.',
+    remedy:
+      'Do nothing after an intended restore. To get the entities back, import that file with `quorate import FILE`.',
   },
   'router.hello.refused': {
     meaning:
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',
-    remedy: 'The line shows the reason; the router retries by itself.',
+    remedy: 'The log line states the reason. The router retries automatically.',
   },
   'router.endpoints.refused': {
     meaning:
-      'A list of controllers was refused because it was empty, invalid or of an older history; the last good one is kept.',
+      'A list of controllers was refused because it was empty, invalid or from an older timeline. The last valid list is kept.',
     remedy: 'Check the version and the log of the controller that sent it.',
   },
   'router.endpoints.fallback': {
@@ -54,11 +58,11 @@ export const routerLogCodes = {
   },
   'router.endpoints.unsaved': {
     meaning:
-      'The list of controllers could not be written to disk; after a restart the router begins with an older one.',
+      'The list of controllers could not be written to disk; after a restart, the router starts with an older list.',
     remedy: 'Check that its data directory is writable and has free space.',
   },
   'router.timeline.conflict': {
-    meaning: 'A controller sends another timeline of the model with the same epoch; the router ignores it.',
+    meaning: "A controller sends a different timeline with the same epoch as the router's own. The router ignores it.",
     remedy: 'Find out which controllers belong to the cluster, and stop the others.',
   },
 } as const satisfies Record<string, RouterLogCode>;

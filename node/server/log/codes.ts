@@ -18,7 +18,7 @@ export const logCodes = {
   // starting
   'setting-ignored': {
     level: 'warn',
-    meaning: 'A setting has no effect, because the data directory already contains a history.',
+    meaning: 'A setting has no effect, because the data directory is already initialised.',
     remedy: 'Remove the setting; nothing else is wrong.',
   },
   'older-protocol': {
@@ -28,17 +28,18 @@ export const logCodes = {
   },
   'nats-waiting': {
     level: 'warn',
-    meaning: 'The controller cannot connect to a NATS server, and keeps trying; the line has the reason.',
+    meaning: 'The controller cannot connect to a NATS server, and keeps trying. The log line states the reason.',
     remedy: 'Check --nats, the server and the network; `quorate check nats` tests everything that is needed.',
   },
   insecure: {
     level: 'warn',
-    meaning: 'NATS is used beyond this machine without authentication or without TLS: it was started with --insecure.',
+    meaning:
+      'The controller was started with --insecure, and connects to a remote NATS server without authentication or without TLS.',
     remedy: 'Create keys and a configuration with `quorate auth init`, and start the controller without --insecure.',
   },
   'http-no-port': {
     level: 'warn',
-    meaning: 'Health and metrics are not served: none of the default ports is free.',
+    meaning: 'Health and metrics are not served, because none of the default ports is free.',
     remedy: 'Give an address with `--http HOST:PORT`, or use `--http off`.',
   },
   'http-open': {
@@ -48,8 +49,8 @@ export const logCodes = {
   },
   'cannot-go-on': {
     level: 'error',
-    meaning: 'The controller has stopped because of an error; the line contains the error and its code.',
-    remedy: 'Fix the cause in the line, then start the controller again.',
+    meaning: 'The controller has stopped because of an error. The log line contains the error and its code.',
+    remedy: 'Fix the reported cause, then start the controller again.',
   },
   'log-dropped': {
     level: 'warn',
@@ -59,8 +60,8 @@ export const logCodes = {
   'history-not-written': {
     level: 'warn',
     meaning:
-      'The history of events cannot be written or read here. New events wait in memory and are written when that is possible again; nothing else depends on it.',
-    remedy: 'Follow the cause in the line: often the disk is full, or `history.db` belongs to another user.',
+      'The controller cannot write or read its history of events. It keeps new events in memory until it can write them. Nothing else is affected.',
+    remedy: 'Fix the reported cause. Often the disk is full, or `history.db` belongs to another user.',
     repeats: true,
   },
   // NATS
@@ -85,12 +86,13 @@ export const logCodes = {
   'credentials-expire': {
     level: 'warn',
     meaning: 'A JWT or certificate for NATS has less than a fifth of its validity left, and less than 14 days.',
-    remedy: 'Replace the file with a renewed one. It is read at the next connect, without a restart.',
+    remedy:
+      'Replace the file with a renewed one. The controller reads it for the next connection, so no restart is needed.',
   },
   'sender-mismatch': {
     level: 'warn',
     meaning:
-      'The sender in a message differs from the sender in its subject: a client uses the id of another one. The message was ignored.',
+      'The sender in a message differs from the sender in its subject, which means that a client is using the id of another client. The message was ignored.',
     remedy: 'Find out who uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
     repeats: true,
   },
@@ -99,7 +101,8 @@ export const logCodes = {
     level: 'error',
     meaning:
       'A request could not be answered because of an error in the controller; the client received the error `internal`.',
-    remedy: 'Report it with the line, which contains the verb, the request id and where it failed.',
+    remedy:
+      'Report the error, and include this log line. It contains the verb, the request id and the place of the failure.',
     repeats: true,
   },
   'answer-not-sent': {
@@ -111,27 +114,27 @@ export const logCodes = {
   'event-not-sent': {
     level: 'warn',
     meaning:
-      'An event was not published, because it is larger than NATS accepts. Routers request it when they receive the next event.',
+      'An event was not published, because it is larger than NATS accepts. Routers fetch the missing change when they receive the next event.',
     remedy: 'Set `max_payload` of the NATS servers to at least 524288.',
     repeats: true,
   },
   'nats-max-payload': {
     level: 'warn',
-    meaning: 'The NATS server accepts only smaller messages than controllers need: larger messages are not sent.',
+    meaning:
+      'The maximum message size of the NATS server is smaller than controllers need, so large messages are not sent.',
     remedy: 'Set `max_payload` of the NATS servers to at least 524288 (the default is 1 MiB), and reload them.',
     repeats: true,
   },
   'router-unanswered': {
     level: 'error',
-    meaning:
-      'A router asked for the model or for changes and could not be answered because of an error in the controller.',
-    remedy: 'Report it with the line; the router retries, also with other controllers.',
+    meaning: 'A request of a router for the model or for changes failed because of an error in the controller.',
+    remedy: 'Report the error, and include this log line. The router retries, possibly with another controller.',
     repeats: true,
   },
   'router-message-failed': {
     level: 'error',
     meaning: 'A message of a router could not be handled because of an error in the controller; it was dropped.',
-    remedy: 'Report it with the line.',
+    remedy: 'Report the error, and include this log line.',
     repeats: true,
   },
   // membership and history
@@ -144,31 +147,31 @@ export const logCodes = {
   'standing-aside': {
     level: 'warn',
     meaning:
-      'Another cluster with this name has more voters, or is older. This one answers no requests and serves no routers.',
+      'Another cluster with this name has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
     remedy:
       'Stop this controller, make it blank with `quorate reset --data-dir DIR` and join it, or stop the other cluster.',
   },
   'left-behind': {
     level: 'warn',
     meaning:
-      'The quorum was lost and another controller has continued without this one. Entries that only this log has are lost.',
+      'The cluster was recovered on another controller after a loss of quorum. Entries that exist only in the log of this controller are lost.',
     remedy:
       'Stop it, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it again.',
   },
   'recovery-begun': {
     level: 'warn',
-    meaning: 'This controller continues alone on a new timeline, because an operator started a recovery.',
-    remedy: 'Join new controllers to it. Make the old ones blank first.',
+    meaning: 'An operator has started a recovery, so this controller continues as the only voter, on a new timeline.',
+    remedy: 'Join new controllers. Before you reuse a former member, make it blank with `quorate reset`.',
   },
   'recovery-failed': {
     level: 'error',
-    meaning: 'A recovery failed; the line says whether anything was changed.',
+    meaning: 'A recovery failed. The log line says whether anything was changed.',
     remedy: 'If the controller has stopped, start it again. Check with `quorate recover --dry-run`, and try again.',
   },
   'snapshot-abandoned': {
     level: 'warn',
     meaning: 'The transfer of a snapshot from the leader failed; the leader offers it again.',
-    remedy: 'If it repeats, fix the cause in the line: a full disk, or a network that loses messages.',
+    remedy: 'If this repeats, fix the reported cause, such as a full disk or a network that loses messages.',
     repeats: true,
   },
   'restore-file-refused': {
@@ -185,9 +188,9 @@ export const logCodes = {
   'router-differs': {
     level: 'warn',
     meaning:
-      'A router holds other entities than the cluster had at the same position. It was told to reload the model.',
+      'The entities of a router differ from those that the cluster had at the same position. The router was told to reload the model.',
     remedy:
-      "None if it happens once. Otherwise check whether the router's program changes the entities that it is given.",
+      "Do nothing if it happens once. Otherwise check whether the router's program changes the entities that it is given.",
   },
   'late-join-refused': {
     level: 'warn',
@@ -197,9 +200,10 @@ export const logCodes = {
   },
   'operation-trouble': {
     level: 'warn',
-    meaning: 'A step of an operation failed and is tried again, or its record could not be saved yet.',
+    meaning:
+      'A step of an operation failed and is being retried, or the record of the operation could not be saved yet.',
     remedy:
-      'See the progress with `quorate operations show ID`. If there is none, check that the cluster has a leader.',
+      'See the progress with `quorate operations show ID`. If it makes no progress, check that the cluster has a leader.',
     repeats: true,
   },
   'models-not-compared': {
@@ -222,38 +226,38 @@ export const logCodes = {
   'data-dir-lost': {
     level: 'error',
     meaning:
-      'The files of the data directory were deleted, replaced or mounted over. The controller is out of service, but still holds its model.',
+      'The files of the data directory were deleted, replaced or hidden by a mount. The controller is out of service, but still holds its model.',
     remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/operations.md.',
   },
   'cannot-open-files': {
     level: 'warn',
     meaning:
-      'There is no free inode or file descriptor. Writes go on, but snapshots, backups and new connections fail.',
-    remedy: 'Follow the cause in the line.',
+      'There is no free inode or file descriptor. Writes continue, but snapshots, backups and new connections fail.',
+    remedy: 'Fix the reported cause.',
     repeats: true,
   },
   'disk-slow': {
     level: 'warn',
     meaning:
-      'Three syncs in a row took 100 ms or more, or one took a second. A member with a faster disk takes the lead.',
+      'Three syncs in a row took 100 ms or more, or one took a second. If this controller is the leader, it transfers leadership to a member with a faster disk.',
     remedy: 'Check the load and the I/O limits of the disk, or move the data directory to a faster one.',
   },
   'writes-stalled': {
     level: 'error',
-    meaning: 'The controller leads, but no majority acknowledges its entries: writes wait.',
+    meaning: 'The controller is the leader, but no majority acknowledges its entries, so writes cannot be committed.',
     remedy:
       'The controller reconnects and hands leadership over by itself. If this continues, check the disks of the members and their connections to NATS.',
   },
   'log-damaged': {
     level: 'warn',
     meaning:
-      'Damaged entries at the end of the log were dropped, and are requested again. Until then, the member does not vote.',
+      'Damaged entries at the end of the log were dropped, and are being requested again. The member does not vote until it has received them.',
     remedy: 'Do nothing if it happens once. If it repeats, check the disk.',
   },
   'voted-after-loss': {
     level: 'error',
     meaning:
-      'This member voted or acknowledged on an older copy of its directory before it could know that. Acknowledged writes may be lost.',
+      'This member voted or acknowledged entries before it detected that its data directory is an older copy. Acknowledged writes may be lost.',
     remedy: 'Run `quorate verify`, check your latest writes, and then run `quorate verify --acknowledge`.',
   },
   'past-lost': {
@@ -265,13 +269,14 @@ export const logCodes = {
   'member-not-recalled': {
     level: 'warn',
     meaning:
-      'A member has lost its data, and the request that starts its refill failed. The leader repeats it every 3 s.',
+      'A member has lost its data, and the request that prepares it to receive the log again failed. The leader repeats the request every 3 s.',
     remedy:
-      'If it repeats, fix the cause in the line, and check the connections of that member with `quorate check nats`.',
+      'If this repeats, fix the reported cause, and check the connections of that member with `quorate check nats`.',
   },
   damaged: {
     level: 'error',
-    meaning: 'Committed data is damaged. The controller is out of service, and runs only to report it.',
+    meaning:
+      'Committed data is damaged. The controller is out of service, and keeps running only to report the damage.',
     remedy: 'Check the disk, and replace the member: docs/operations.md.',
   },
   'damage-not-marked': {
@@ -287,13 +292,14 @@ export const logCodes = {
   },
   'model-not-saved': {
     level: 'warn',
-    meaning: 'The models of the members differ, and this member could not save its own in its data directory.',
-    remedy: 'Free space, and save it yourself: `quorate snapshot create --node ID`.',
+    meaning:
+      'The models of the members differ, and this member could not save a snapshot of its model in its data directory.',
+    remedy: 'Free some space, and save the model yourself: `quorate snapshot create --node ID`.',
   },
   alarm: {
     level: 'warn',
     meaning:
-      'The controller has raised the alarm that the field `alarm` names. `quorate status` shows it while it lasts.',
+      'The controller has raised an alarm, whose code is in the field `alarm`. `quorate status` shows the alarm until it is cleared.',
     remedy: 'Follow the remedy of the alarm.',
   },
   'backups-unreadable': {

@@ -20,8 +20,8 @@ export const conditionMeanings: Readonly<Record<Probe, Readonly<Record<string, s
     nats: 'all three connections to NATS are up',
     state: 'the controller is a member of a cluster, or standalone',
     leader: 'a leader is known, so there is a quorum',
-    model: 'the model holds everything that was committed at the start, and routers are served',
-    writes: 'enough voters store and acknowledge entries, as far as is known',
+    model: 'the controller has applied every entry that was committed when it started, and serves routers',
+    writes: 'the controller knows of no reason why the cluster would not accept writes',
     storage: 'it can store: its disk is not full',
   },
 };

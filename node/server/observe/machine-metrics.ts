@@ -7,7 +7,7 @@ export const storageMetrics: readonly Metric[] = [
     type: 'gauge',
     group: 'Storage and backups',
     labels: ['database'],
-    help: 'Size of a database with its write-ahead log: raft (log, hard state) or model',
+    help: 'Size of each database, including its write-ahead log: raft (log and hard state) or model',
     read: of(({ status }) =>
       status.storage === null
         ? null
@@ -18,7 +18,7 @@ export const storageMetrics: readonly Metric[] = [
     name: 'quorate_storage_free_bytes',
     type: 'gauge',
     group: 'Storage and backups',
-    help: 'Free space on the file system of its data directory',
+    help: 'Free space on the file system of the data directory',
     read: ({ freeBytes }) => freeBytes,
   },
   {
@@ -26,14 +26,14 @@ export const storageMetrics: readonly Metric[] = [
     type: 'gauge',
     group: 'Storage and backups',
     labels: ['kind'],
-    help: 'Entities in the model',
+    help: 'Number of entities in the model',
     read: of(({ status }) => (status.storage === null ? null : byLabel('kind', status.storage.entities))),
   },
   {
     name: 'quorate_backup_last_success_timestamp_seconds',
     type: 'gauge',
     group: 'Storage and backups',
-    help: 'Start of the last scheduled backup that was verified; 0: none yet',
+    help: 'Start time of the last scheduled backup that was verified, or 0 if there is none yet',
     read: of(({ status }) => (status.backup === null ? null : (status.backup.last?.at ?? 0) / 1_000)),
   },
   {
@@ -64,14 +64,14 @@ export const processMetrics: readonly Metric[] = [
     name: 'quorate_event_loop_busy_seconds_total',
     type: 'counter',
     group: 'Process',
-    help: 'Busy time of the event loop; at a rate near 1 the controller is at its limit',
+    help: 'Time that the event loop was busy; a rate near 1 means that the controller is saturated',
     read: ({ runtime }) => runtime.loopBusySeconds,
   },
   {
     name: 'quorate_log_lines_dropped_total',
     type: 'counter',
     group: 'Process',
-    help: 'Lines of the log that could not be written',
+    help: 'Number of log lines that could not be written',
     read: of(({ status }) => status.counters['logLinesDropped'] ?? 0),
   },
   {
@@ -92,21 +92,21 @@ export const processMetrics: readonly Metric[] = [
     name: 'process_heap_bytes',
     type: 'gauge',
     group: 'Process',
-    help: 'Heap of the JavaScript engine that is in use',
+    help: 'Used size of the JavaScript heap',
     read: ({ runtime }) => runtime.heapUsedBytes,
   },
   {
     name: 'process_open_fds',
     type: 'gauge',
     group: 'Process',
-    help: 'Open files and sockets; Linux only',
+    help: 'Number of open files and sockets (Linux only)',
     read: ({ runtime }) => runtime.openFiles,
   },
   {
     name: 'process_start_time_seconds',
     type: 'gauge',
     group: 'Process',
-    help: 'Start of the process, in seconds since 1970',
+    help: 'Start time of the process, in seconds since 1970',
     read: ({ runtime }) => runtime.startedAtSeconds,
   },
 ];

@@ -1,5 +1,5 @@
 /**
- * Writes the parts of docs/ that are made from the code: whatever stands between `<!-- made from the code: NAME -->` and
+ * Writes the generated parts of docs/, which are the text between `<!-- made from the code: NAME -->` and
  * `<!-- end -->`. `fresh.test.ts` fails while one is stale.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { referenceParts } from './reference-parts.js';
 
 export const parts: Readonly<Record<string, () => string>> = { ...protocolParts, ...referenceParts };
 
-/** The document with its marked parts made anew. */
+/** Returns the document with its marked parts generated again. */
 export function refreshed(document: string): string {
   return document.replace(/(<!-- made from the code: ([^>]+) -->)\n[\s\S]*?<!-- end -->/g, (_whole, begin, name) => {
     const make = parts[name];

@@ -22,14 +22,14 @@ export const demoSchema = z.union([
     cluster: z.string(),
     dataDirectory: z.string(),
     configFile: z.string(),
-    /** Process ids by the name of each process. */
+    /** The process id of each process, by name. */
     pids: z.record(z.string(), z.int()),
   }),
   z.object({
     type: z.literal('status'),
     at: z.number(),
     health: z.looseObject({ level: z.string(), sentence: z.string() }),
-    /** Null if no controller could be asked. */
+    /** Null if no controller answered. */
     routers: z.object({ known: z.int(), online: z.int(), inSync: z.int() }).nullable(),
     controllers: z.array(nodeStatusSchema),
   }),
@@ -52,7 +52,7 @@ export const exportSchema = z.object({
   exportedAt: z.string(),
   softwareVersion: z.string(),
   counts: countsSchema,
-  /** Hash of the entities, which reveals a file that was cut or changed. */
+  /** Hash of the entities. An import uses it to detect a file that was truncated or changed. */
   entitiesSha256: z.string(),
   entities: z.array(entitySchema),
 });
@@ -62,17 +62,18 @@ export const exportedSchema = exportSchema
   .extend({ file: z.string() });
 
 export const importSchema = z.object({
-  /** Kind of file, in words. */
+  /** A description of the format of the file. */
   source: z.string(),
   /** Number of entities to create, by kind. */
   create: countsSchema,
   /** Number of entities that the model already holds unchanged, by kind. */
   there: countsSchema,
+  /** Entities that are not imported, with the reason. */
   leftOut: z.array(remarkSchema),
-  /** Entities that were imported with changes. */
+  /** Entities that had to be changed for the import, with the reason. */
   changed: z.array(remarkSchema),
   notes: z.array(z.string()),
-  /** Present without `--dry-run`, as are the following fields. */
+  /** Number of entities that were created. With `--dry-run`, this field and the following ones are absent. */
   imported: z.int().optional(),
   existed: z.int().optional(),
   refused: z.array(remarkSchema).optional(),
@@ -81,14 +82,14 @@ export const importSchema = z.object({
   position: positionSchema.optional(),
   /** Duration of the requests, in milliseconds. */
   tookMs: z.int().optional(),
-  /** With `--wait`: what the routers made of the import. */
+  /** With `--wait`, the outcome of the import on the routers. */
   routers: rolloutSchema.optional(),
 });
 
 export const snapshotsSchema = z.object({
   /** Newest first. */
   snapshots: z.array(snapshotViewSchema.extend({ node: z.string() })),
-  /** Controllers that could not be asked. */
+  /** Controllers that did not answer. */
   silent: z.array(z.object({ node: z.string(), reason: z.string() })),
 });
 
@@ -135,7 +136,7 @@ export const contextRemovedSchema = z.object({ removed: z.string(), current: z.s
 export const logLevelSchema = z.object({
   node: z.string(),
   level: z.string(),
-  /** When the level returns to its start value; null: never by itself. */
+  /** Time at which the configured level is restored. Null if the level does not expire. */
   until: z.number().nullable(),
 });
 
@@ -144,7 +145,7 @@ export const deployPlanSchema = z.object({
   cluster: z.string(),
   /** Empty for Kubernetes. `bundle` is null if the key of the controller is revoked. */
   hosts: z.array(z.object({ id: z.string(), address: z.string(), bundle: z.string().nullable() })),
-  /** The file for `kubectl apply`; null for hosts. */
+  /** The file for `kubectl apply`. Null unless the plan is for Kubernetes. */
   manifests: z.string().nullable(),
   dryRun: z.boolean(),
 });
@@ -152,9 +153,9 @@ export const deployPlanSchema = z.object({
 export const deployInstallSchema = z.object({
   id: z.string(),
   dryRun: z.boolean(),
-  /** The checks of the host, and last the state of the started service. */
+  /** Results of the checks of the host. The last one reports the state of the started service. */
   findings: z.array(findingSchema),
-  /** In words; empty if the host was up to date. */
+  /** Descriptions of the changes. Empty if the host was up to date. */
   changes: z.array(z.string()),
 });
 
@@ -170,7 +171,7 @@ export const deployRemoveSchema = z.object({ id: z.string(), address: z.string()
 export const natsCheckSchema = z.object({
   role: z.string(),
   name: z.string(),
-  /** Facts about a server that could not be found out are null. */
+  /** The servers that were checked. A field is null if its value could not be determined. */
   servers: z.array(
     z.object({
       url: z.string(),
@@ -212,14 +213,14 @@ export const resetSchema = z.object({
   confirmation: z.string(),
   /** False with `--dry-run`. */
   reset: z.boolean(),
-  /** Where the previous contents are kept. */
+  /** The folder to which the previous contents were moved. */
   backup: z.string().nullable(),
 });
 
 export const bootstrapSchema = z.object({
   /** The controllers that wait to form a cluster. */
   controllers: z.array(z.string()),
-  /** What they know of an earlier cluster of this name. */
+  /** Their evidence that a cluster with this name has existed before. */
   signs: z.array(z.string()),
   /** The id of the new cluster; null with `--dry-run`. */
   clusterId: z.string().nullable(),
@@ -228,7 +229,7 @@ export const bootstrapSchema = z.object({
 export const recoverSchema = z.object({
   /** The survivor that continues the cluster. */
   node: z.string(),
-  /** False with `--dry-run`; the last five fields are then null. */
+  /** False with `--dry-run`. `position`, `lastIndex`, `uncommittedKept`, `removed` and `backup` are then null. */
   recovered: z.boolean(),
   survivors: z.array(
     z.object({
@@ -242,21 +243,21 @@ export const recoverSchema = z.object({
       applied: z.int(),
       timeline: timelineSchema.nullable(),
       leader: z.string().nullable(),
-      /** False if acknowledged entries may be missing: damaged ones were dropped, or the directory is a copy. */
+      /** False if acknowledged entries may be missing, because damaged entries were dropped or the directory is a copy. */
       logWhole: z.boolean(),
-      /** Number of entities in the controller's model; null: an older version does not report it. */
+      /** Number of entities in the controller's model. Null if its version does not report this. */
       entities: z.int().nullable(),
-      /** Time of the last change to the model, in milliseconds since 1970; null: not known. */
+      /** Time of the last change to the model, in milliseconds since 1970. Null if it is unknown. */
       lastChangeAt: z.number().nullable(),
       /** Number of committed entries that lie beyond the end of this log. */
       lacks: z.int(),
     }),
   ),
-  /** Voters that are not heard. */
+  /** Voters that are unreachable. */
   missing: z.array(z.string()),
-  /** State of controllers that are not heard, by their last statuses. */
+  /** The state of unreachable controllers, according to their last statuses. */
   silent: z.array(silentMemberSchema),
-  /** Sentences about possible losses. */
+  /** Descriptions of the data that may be lost. */
   mayBeLost: z.array(z.string()),
   position: positionSchema.nullable(),
   lastIndex: z.int().nullable(),
@@ -270,12 +271,12 @@ export const recoverSchema = z.object({
 const roleSchema = z.enum(['controller', 'router', 'operator', 'registrar']);
 const reloadSchema = z.object({
   done: z.boolean(),
-  /** The result, or the steps left to do by hand. */
+  /** A description of the result, or of the steps that you must perform manually. */
   sentence: z.string(),
 });
 const appliedFields = {
   reload: reloadSchema,
-  /** Whether test connections confirmed the change on every server; null if not all could be tested from here. */
+  /** Whether test connections confirmed the change on every server. Null if some servers could not be tested from this machine. */
   seen: z.boolean().nullable(),
   /** The result of the test on each server. */
   servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'away']) })),
@@ -289,13 +290,13 @@ export const routersRetireSchema = z.object({
   router: z.string(),
   /** False while a NATS server may lack the revocation. */
   retired: z.boolean(),
-  /** Null with --keep-key. */
+  /** Null with `--keep-key`. */
   revocation: z.object(appliedFields).nullable(),
 });
 export const keyChecksSchema = z.object({ findings: z.array(findingSchema), mayRun: z.boolean() });
 export const authPushSchema = z.object({
   ...appliedFields,
-  /** Number of keys that routers had replaced, and that are revoked now; null if the model could not be read. */
+  /** Number of keys that were revoked because routers had replaced them. Null if the model could not be read. */
   replacedKeys: z.int().nullable(),
 });
 export const authSetSchema = z.object({ reloadCommand: z.string().nullable() });
@@ -324,9 +325,9 @@ export const authAddSchema = z.object({
   name: z.string(),
   access: accessSchema.nullable(),
   publicKey: z.string(),
-  /** In operator mode, a creds file. Null if the key was made elsewhere. */
+  /** Path of the seed file or, in operator mode, of the creds file. Null if the key was created elsewhere. */
   seedFile: z.string().nullable(),
-  /** In operator mode, the JWT for a key that was made elsewhere. */
+  /** In operator mode, the file with the JWT for a key that was created elsewhere. */
   jwtFile: z.string().optional(),
   ...appliedFields,
 });
@@ -335,15 +336,16 @@ export const authRevokeSchema = z.object({
   role: revocableSchema,
   name: z.string(),
   ...appliedFields,
-  /** For a router: the result of disabling it in the model. */
+  /** For a router, the result of disabling it in the model. */
   model: z.string().nullable(),
 });
 export const authRotateSchema = z.object({
   role: roleSchema,
   name: z.string(),
   publicKey: z.string(),
-  /** In operator mode, a creds file; empty if the controller created the key itself. */
+  /** Path of the seed file or, in operator mode, of the creds file. Empty if the controller created the key itself. */
   seedFile: z.string(),
+  /** Whether the previous key is still accepted. */
   oldKeyIsGood: z.boolean(),
   ...appliedFields,
 });
@@ -370,7 +372,7 @@ export const authListSchema = z.object({
 });
 export const authEnrolSchema = z.object({
   router: z.string(),
-  /** Secret, and valid once. */
+  /** The enrolment token. It is secret, and can be used only once. */
   token: z.string(),
   expiresAt: z.number(),
   reload: reloadSchema,
@@ -401,7 +403,7 @@ export const restoreFromSchema = z.object({
     position: positionSchema,
   }),
   entities: countsSchema,
-  /** Null with `--dry-run`, as is the position. */
+  /** Null with `--dry-run`. In that case, `position` is null too. */
   clusterId: z.string().nullable(),
   position: positionSchema.nullable(),
   restored: z.boolean(),

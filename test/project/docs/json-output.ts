@@ -37,11 +37,11 @@ const incidentsSchema = z.object({
       id: z.string(),
       /** Such as `leader lost`. */
       title: z.string(),
-      /** The chain of causes, in words. */
+      /** A description of the chain of causes. */
       cause: z.string(),
       /** Milliseconds since 1970. */
       startedAt: z.number(),
-      /** Null while it lasts. */
+      /** Null while the incident continues. */
       endedAt: z.number().nullable(),
       /** How long writes waited for a new leader; null if no leader has measured a wait. */
       writesWaitedMs: z.number().nullable(),
@@ -49,50 +49,50 @@ const incidentsSchema = z.object({
       events: z.array(eventSchema),
     }),
   ),
-  /** Time of the oldest event that the controllers keep; null: they keep none. */
+  /** Time of the oldest event that the controllers keep, or null if they keep none. */
   keptSince: z.number().nullable(),
 });
 
 const levelSchema = z.enum(['ok', 'info', 'warn', 'bad']);
 
 const statusSchema = z.object({
-  /** When the health was judged, in milliseconds since 1970. */
+  /** When the health was evaluated, in milliseconds since 1970. */
   at: z.number(),
   cluster: z.string(),
   health: z.object({
     level: levelSchema,
     sentence: z.string(),
-    /** Number of voters that may still fail; null while unknown. */
+    /** Number of further voter failures that the cluster tolerates. Null if it is unknown. */
     failuresSurvived: z.int().nullable(),
-    /** Voters that could keep the cluster going; empty without a leader. */
+    /** Voters that are reachable, have free disk space and acknowledge entries. Empty if there is no leader. */
     ableVoters: z.array(z.string()),
-    /** Whether a write would be accepted and committed now; null while unknown. */
+    /** Whether a write would be accepted and committed now. Null if it is unknown. */
     takesWrites: z.boolean().nullable(),
-    /** Worst first. */
+    /** The current problems, the most severe first. */
     reasons: z.array(
       z.object({
         /** Stable name, e.g. `member-silent`. */
         code: z.string(),
         level: levelSchema,
         sentence: z.string(),
-        /** Remedy; empty where nothing needs to be done. */
+        /** How to fix the problem. Empty if no action is needed. */
         remedy: z.string(),
         /** The controller concerned. */
         node: z.string().nullable(),
         /** The operation concerned. */
         operation: z.string().optional(),
-        /** When the alarm was raised, where a controller reports it. */
+        /** If the problem is an alarm of a controller, the time when it was raised. */
         since: z.number().nullable().optional(),
       }),
     ),
   }),
-  /** Operations that are running, or that failed recently with no later one started. */
+  /** Operations that are running, and a recently failed one if no other was started after it. */
   operations: z.array(operationViewSchema),
   controllers: z.array(nodeStatusSchema),
 });
 
 const membersSchema = z.object({
-  /** Null if no leader answers, as is `position`. */
+  /** Null if no leader answers. In that case, `position` is null too. */
   leader: z.string().nullable(),
   position: positionSchema.nullable(),
   members: z.array(
@@ -106,7 +106,7 @@ const membersSchema = z.object({
       term: z.int().nullable(),
       commit: z.int().nullable(),
       applied: z.int().nullable(),
-      /** Number of entries behind the leader's log. */
+      /** Number of entries by which the member is behind the leader's log. */
       lag: z.int().nullable(),
       addedAt: z.number().nullable(),
     }),
@@ -123,7 +123,7 @@ const routersSchema = z.object({
   known: z.int(),
   online: z.int(),
   inSync: z.int(),
-  /** The requested routers. */
+  /** The routers that match the filters of the command. */
   routers: z.array(routerViewSchema),
 });
 
@@ -134,35 +134,35 @@ const writtenSchema = z.object({ entity: entitySchema, position: positionSchema 
 const historySchema = apiVerbs['model.history'].result.omit({ next: true });
 const undoneSchema = z.object({
   ...apiVerbs['model.undo'].result.shape,
-  /** With `--wait`: what the routers made of the change. */
+  /** With `--wait`, the outcome of the change on the routers. */
   routers: rolloutSchema.optional(),
 });
 const changedSchema = z.object({
   entity: entitySchema,
   position: positionSchema,
-  /** With `--wait`, in the last object: what the routers made of the changes. */
+  /** With `--wait`, the outcome of the changes on the routers. Only the last object has it. */
   routers: rolloutSchema.optional(),
 });
 const appliedFilesSchema = z.object({
-  /** In the order of writing. */
+  /** The changes, in the order in which they are written. */
   changes: z.array(
     z.object({
       type: z.enum(['created', 'updated', 'deleted']),
       kind: z.string(),
       id: z.string(),
       name: z.string(),
-      /** A value is absent where the field is not there. */
+      /** The fields that change. `before` is absent for an added field, and `after` for a removed one. */
       fields: z.array(z.object({ field: z.string(), before: z.unknown().optional(), after: z.unknown().optional() })),
       /** Number of routers whose own part of the model holds the entity, before the change or after it. */
       concerns: z.int(),
     }),
   ),
-  /** Number of entities that are as the files say. */
+  /** Number of entities that already match the files. */
   unchanged: z.int(),
   notes: z.array(z.string()),
-  /** Of the last write; null if nothing had to be written. Absent from `diff`, and with `--dry-run`. */
+  /** Position of the last write, or null if nothing had to be written. Absent from `diff`, and with `--dry-run`. */
   position: positionSchema.nullable().optional(),
-  /** With `--wait`: what the routers made of the changes. */
+  /** With `--wait`, the outcome of the changes on the routers. */
   routers: rolloutSchema.optional(),
 });
 const differenceSchema = z.object({
@@ -171,7 +171,7 @@ const differenceSchema = z.object({
     z.object({
       /** `name`, `tags.KEY` or `spec.KEY`. */
       field: z.string(),
-      /** Absent if the field was not there. */
+      /** Absent if the field did not exist before the change. */
       before: z.unknown(),
       after: z.unknown(),
     }),
@@ -199,7 +199,7 @@ const snapshotSchema = z.object({
 
 const verifySchema = z.object({
   agree: z.boolean(),
-  /** The common position; null if fewer than two members were compared. */
+  /** The position at which the models were compared. Null if fewer than two members were compared. */
   position: positionSchema.nullable(),
   groups: z.array(z.object({ sha256: z.string(), nodes: z.array(z.string()) })),
   agreeing: z.array(z.string()),
@@ -238,9 +238,9 @@ const planned: JsonOutput = { ...operation, withFlag: { 'dry-run': operationPlan
 const written: JsonOutput = {
   schema: changedSchema,
   source: 'changedSchema',
-  note: 'If the file holds several documents: one object a line.',
+  note: 'If the file contains several documents, the command prints one object per line.',
 };
-const watched = 'With `--watch`: one object a line.';
+const watched = 'With `--watch`, the command prints one object per line.';
 
 const keyChecks = { 'dry-run': local.keyChecksSchema };
 
@@ -256,11 +256,11 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'members demote': planned,
   migrate: planned,
   'routers adopt': planned,
-  upgrade: { ...planned, note: 'Without an ID: one object for each member, one after the other.' },
+  upgrade: { ...planned, note: 'Without an ID, it prints one object for each member that it upgrades.' },
   restore: {
     ...planned,
     withFlag: { from: local.restoreFromSchema, 'dry-run': operationPlanSchema },
-    note: 'With `--from`: `{ directory, node, cluster, start, file, entities, clusterId, position, restored }`.',
+    note: 'With `--from`, it prints `{ directory, node, cluster, start, file, entities, clusterId, position, restored }`.',
   },
   operations: { schema: operationsSchema, source: 'operationsSchema', note: watched },
   'operations list': { schema: operationsSchema, source: 'operationsSchema', note: watched },
@@ -269,33 +269,37 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'operations cancel': operation,
   'operations resume': {
     ...planned,
-    note: 'The plan also has `how`: `anew`, `forward`, `back` or `none`.',
+    note: 'Its plan also has the field `how`, as in [`operation.plan-resume`](protocol.md#operationplan-resume).',
   },
   routers: { schema: routersSchema, source: 'routersSchema', note: watched },
   'model list': {
     schema: entitiesSchema,
     source: 'entitiesSchema',
     withoutArguments: entityCountsSchema,
-    note: 'Without a kind: `{ "counts": { KIND: number } }`.',
+    note: 'Without a kind, the command prints `{ "counts": { KIND: number } }`.',
   },
   'model get': { schema: writtenSchema, source: 'writtenSchema' },
   'model create': written,
   'model update': written,
   'model edit': { schema: changedSchema, source: 'changedSchema' },
-  'model delete': { schema: changedSchema, source: 'changedSchema', note: 'The entity is what it was.' },
+  'model delete': {
+    schema: changedSchema,
+    source: 'changedSchema',
+    note: '`entity` is the last state of the deleted entity.',
+  },
   'model history': { schema: historySchema, source: 'historySchema' },
   'model diff': { schema: differenceSchema, source: 'differenceSchema' },
   'model undo': {
     schema: undoneSchema,
     source: 'undoneSchema',
     withFlag: { 'dry-run': undoPlanSchema },
-    note: 'With `--dry-run`: an [undo plan](protocol.md#undo-plan).',
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan).',
   },
   events: {
     schema: eventSchema,
     source: 'eventSchema',
     lines: true,
-    note: 'What the fields mean: [events](protocol.md#events).',
+    note: 'The [protocol](protocol.md#events) describes the fields.',
   },
   incidents: { schema: incidentsSchema, source: 'incidentsSchema' },
   'snapshot create': { schema: snapshotSchema, source: 'snapshotSchema' },
@@ -309,13 +313,13 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     source: 'demoSchema',
     lines: true,
     withFlag: { stop: local.demoStoppedSchema },
-    note: 'With `--stop`: `{ stopped, dataDirectory }`, how many processes were ended.',
+    note: 'With `--stop`, it prints `{ stopped, dataDirectory }`, where `stopped` is the number of processes that were stopped.',
   },
   export: {
     schema: local.exportSchema,
     source: 'exportSchema',
     withFlag: { file: local.exportedSchema },
-    note: 'With `--file`: `{ file, position, counts, entitiesSha256 }`.',
+    note: 'With `--file`, the command prints `{ file, position, counts, entitiesSha256 }`.',
   },
   apply: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   diff: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },

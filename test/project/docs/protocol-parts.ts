@@ -60,7 +60,7 @@ import { subjectPatternsOf } from '../../../messaging/subjects.js';
 
 import { type NamedSchema, SchemaTables } from './schema-tables.js';
 
-/** By their names in the source. */
+/** The types that have a section of their own, by their names in the source. */
 const named = {
   timelineSchema: { title: 'Timeline', schema: timelineSchema },
   positionSchema: { title: 'Position', schema: positionSchema },
@@ -93,7 +93,7 @@ const named = {
   operationPlanSchema: { title: 'Operation plan', schema: operationPlanSchema },
 } as const satisfies Record<string, NamedSchema>;
 
-/** Messages that a section of their own describes. */
+/** Messages whose tables are placed individually in the text. */
 const messages = {
   apiRequestSchema,
   apiResponseSchema,
@@ -130,14 +130,14 @@ function table(source: string, schema: z.ZodType, io: 'input' | 'output'): strin
   return tables.of(schema, source, io);
 }
 
-/** A table stands below its title, a sentence beside it. */
+/** Puts a table below its title, and a link on the same line. */
 function titled(title: string, fields: string): string {
   return `${title}:${fields.includes('\n') ? '\n\n' : ' '}${fields}`;
 }
 
 // --------------------------------------------------------------------------------------------------------------- parts
 
-const asked = { leader: '', any: ' Ask any member.', node: ' Ask the controller concerned.' } as const;
+const asked = { leader: '', any: ' Any member can answer.', node: ' Send it to a specific controller.' } as const;
 
 export const protocolParts: Readonly<Record<string, () => string>> = {
   verbs: () =>
@@ -158,7 +158,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
       ['controller `N`', { role: 'controller', name: 'N' }],
       ['router `R`', { role: 'router', name: 'R' }],
       ['operator `O`', { role: 'operator', name: 'O', access: 'admin' }],
-      ['operator `O` who only looks', { role: 'operator', name: 'O', access: 'read-only' }],
+      ['read-only operator `O`', { role: 'operator', name: 'O', access: 'read-only' }],
       ['registrar', { role: 'registrar', name: 'registrar' }],
       ['router `R` with its one-time token', { role: 'enrolment', name: 'R' }],
     ];
@@ -192,7 +192,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
       .map(({ kind, plural, summary, fields }) =>
         [
           `### ${kind}`,
-          `${summary} In events its \`entityType\` is \`${plural}\`.`,
+          `${summary} In events, its \`entityType\` is \`${plural}\`.`,
           table(kind, z.object({ ...fields }), 'input'),
         ].join('\n\n'),
       )

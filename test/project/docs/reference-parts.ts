@@ -32,7 +32,7 @@ export const referenceParts = {
   settings: () => table(['key', 'default', 'flag'], settingRows()),
   'common options': () =>
     table(
-      ['option', 'what'],
+      ['option', 'description'],
       allSettings(statusCommand)
         .filter(({ group, flag }) => group !== 'Options' && flag !== undefined)
         .map(({ flag, placeholder = '', describe }) => [code(`--${flag} ${placeholder}`.trim()), describe]),
@@ -52,7 +52,7 @@ export const referenceParts = {
   outputs,
   errors: () =>
     table(
-      ['code', 'what it means', 'retry'],
+      ['code', 'meaning', 'retry'],
       Object.entries(errorTable).map(([name, { meaning, retry }]) => [code(name), meaning, retry ? 'yes' : 'no']),
     ),
   'log codes': () => list(Object.entries(logCodes).map(([name, { meaning }]) => [name, meaning])),
@@ -67,7 +67,7 @@ export const referenceParts = {
     ),
   alerts: () =>
     table(
-      ['alert', 'severity', 'after'],
+      ['alert', 'severity', 'fires after'],
       alertRules().map((rule) => [
         code(rule.alert),
         rule.labels.severity.replace(/^.*\{\{.*/s, 'critical or warning'),
@@ -92,20 +92,19 @@ function settingRows(): readonly (readonly string[])[] {
 function workflowSection({ name, summary, checks, steps, verifications, controller, example }: Workflow): string {
   const target = controller(example) ?? 'CLUSTER';
   const noReturn = steps.findIndex((step) => step.noReturn !== undefined);
-  const verified = verifications.map(({ title }) =>
-    title(target, example).replace(/^(?:The|All|Each) /, (first) => first.toLowerCase()),
-  );
   return [
     `## ${name}\n${summary}`,
     steps.map(({ title }, at) => `${at + 1}. ${at === noReturn ? '⚑ ' : ''}${title(target, example)}`).join('\n'),
-    `Verified: ${verified.join('; ')}.`,
+    'Verifications:',
+    verifications.map(({ title }) => `- ${title(target, example)}`).join('\n'),
     `Checks: ${codes(checks.map((check) => check.name))}.`,
   ].join('\n\n');
 }
 
 const describedElsewhere: Readonly<Record<string, string>> = {
-  'context mark': 'As [`context add`](#quorate-context-add).',
-  'model undo': 'The result of [`model.undo`](protocol.md#modelundo).',
+  'context mark': 'The fields are those of [`context add`](#quorate-context-add).',
+  'model undo':
+    'The fields are those of the result of [`model.undo`](protocol.md#modelundo). With `--wait`, `routers` is added, as in [`model create`](#quorate-model-create).',
 };
 
 /** Each command with a table has a section, because test/project/released/surface.mjs looks for the promised fields there. */
@@ -116,7 +115,7 @@ function outputs(): string {
   return [
     operations.map(([words, { note }]) => `- ${code(words)}${note === undefined ? '' : `. ${note}`}`).join('\n'),
     ...others.map(([words, output]) => {
-      const about = `${output.lines === true ? 'One object a line, as things happen. ' : ''}${output.note ?? ''}`;
+      const about = `${output.lines === true ? 'Prints one object per line, until it is stopped. ' : ''}${output.note ?? ''}`;
       return `${`## quorate ${words}\n${about}`.trim()}\n\n${describedElsewhere[words] ?? jsonTable(output)}`;
     }),
   ].join('\n\n');
@@ -135,5 +134,5 @@ function metricSection(group: string): string {
       codes(each.type === 'histogram' ? [] : (each.labels ?? [])),
       each.help,
     ]);
-  return `### ${group}\n\n${table(['metric', 'type', 'labels', 'what it is'], rows)}`;
+  return `### ${group}\n\n${table(['metric', 'type', 'labels', 'description'], rows)}`;
 }
