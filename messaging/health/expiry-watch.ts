@@ -43,7 +43,7 @@ export class ExpiryWatch {
     this.#options.changed(warning);
   }
 
-  /** Asks outside the main thread first, so that files on a mount that hangs are not read. */
+  /** Checks the files outside the main thread first, so that the main thread never reads from a hanging mount. */
   async #readIfChanged(): Promise<void> {
     const { files } = this.#options;
     const { credsFile, tls } = files;
@@ -57,7 +57,7 @@ export class ExpiryWatch {
     if (versions === this.#versions) return;
     this.#versions = versions;
     const all = expiriesOf(files);
-    // A bundle of authorities often holds old ones that nothing depends on, so only the last to expire counts.
+    // A CA bundle often contains old certificates that nothing depends on, so only the one that expires last counts.
     const lastAuthority = all.findLast(({ file }) => file === tls?.caFile);
     this.#expiries = all.filter((each) => each.file !== tls?.caFile || each === lastAuthority);
   }

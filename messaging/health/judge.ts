@@ -67,7 +67,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
   if (remembered.nodes.size === 0) return nobodyHeard(remembered);
   const facts = withoutSilent(remembered);
   if (facts.nodes.size === 0) return allSilent(remembered);
-  // The last status of a silent member only tells for how long it has been silent.
+  // The last status of a silent member is used only to tell how long it has been silent.
   const rows = membersOf(facts).map((row) => {
     const last = remembered.nodes.get(row.id);
     return last === undefined ? row : { ...row, ageMs: ageOf(remembered, last) };
@@ -171,7 +171,7 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
     return result('warn', sentence, reasons, 0, { ableVoters: [], takesWrites: true });
   }
   const damaged = rows.filter((row) => row.record?.status.state === 'damaged').map((row) => row.id);
-  // These controllers held a cluster, so the advice to begin a new one would be wrong.
+  // These controllers belonged to a cluster, so it would be wrong to advise creating a new one.
   if (damaged.length > 0) {
     const sentence = `NO WRITES: ${listed(damaged)} ${damaged.length === 1 ? 'is' : 'are'} out of service, and no other member is heard`;
     return result('bad', sentence, reasons, null, noWrites);
@@ -393,7 +393,8 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
     reasons.every(
       (reason) => weight[reason.level] < weight.warn || reason.code === 'single-voter' || reason.code === 'even-voters',
     );
-  // Red is for a cluster that has stopped or has two leaders in one term. While a majority works, the cluster is degraded.
+  // The level `bad` is reserved for a cluster that has stopped or has two leaders in one term. While a majority works, the
+  // cluster is degraded.
   const level = reasons.some((reason) => reason.code === 'two-leaders-in-one-term') ? 'bad' : 'warn';
   return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
 }
@@ -408,7 +409,7 @@ function inabilityIn(facts: ClusterFacts, { record, raft }: Leader, voter: strin
   });
 }
 
-/** Whether writes fail although a majority hears the leader. The cluster itself is then down, not only its reserve. */
+/** Whether writes fail although a majority hears the leader. The cluster is then down, and not merely degraded. */
 function stoppedWrites(
   { record, raft }: Leader,
   spare: number,

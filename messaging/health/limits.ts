@@ -11,13 +11,16 @@ export const silentAfterMs = 3_500;
 export const goneAfterMs = 30_000;
 /** How long after its start the console waits before it reports that no controller answers. */
 export const listenMs = 1_500;
-/** Entries behind the leader from which a follower is called lagging. */
+/** A follower that is more entries than this behind the leader is reported as lagging. */
 export const lagEntriesMax = 1_000;
 /** A member whose last contact with the leader is older than this is reported. */
 export const contactMsMax = 2_000;
-/** A voter that was sent entries and has acknowledged none for this long is not counted as reserve. */
+/** A voter that was sent entries, and has acknowledged none for this long, does not count towards the failure tolerance. */
 export const acknowledgedMsMax = 2_500;
-/** Entries that wait longer than this while nothing is committed mean that writes fail. */
+/** If entries wait longer than this while nothing is committed, writes count as failing. */
 export const commitMsMax = 1_000;
-/** Controllers whose clocks differ by more than this are reported. Lower values would count the travel time of a status. */
+/**
+ * Controllers whose clocks differ by more than this are reported. With a lower limit, the delivery delay of a status could be
+ * mistaken for a clock offset.
+ */
 export const clockOffsetMsMax = 15_000;

@@ -36,7 +36,10 @@ export interface Connection {
 
 export interface ClusterFacts {
   readonly now: number;
-  /** When listening began; null after a single round of questions, where every reachable controller has answered. */
+  /**
+   * When this process began to listen. Null if the facts come from a single round of requests, which every reachable controller
+   * has answered.
+   */
   readonly startedAt: number | null;
   readonly cluster: string;
   readonly connection: Connection;
@@ -79,8 +82,8 @@ export function isFresh(facts: { readonly now: number }, record: HeardStatus): b
 }
 
 /**
- * The facts without the controllers that have fallen silent. A process that has just started knows no more than this, and one
- * that has listened for days must reach the same verdict.
+ * Removes the silent controllers from the facts. A process that has just started does not know them, and a process that has
+ * listened for days must reach the same verdict.
  */
 export function withoutSilent(facts: ClusterFacts): ClusterFacts {
   return { ...facts, nodes: new Map([...facts.nodes].filter(([, record]) => ageOf(facts, record) <= silentAfterMs)) };
@@ -89,8 +92,8 @@ export function withoutSilent(facts: ClusterFacts): ClusterFacts {
 type Directory = Pick<NodeStatus, 'clusterId' | 'generation' | 'state'>;
 
 /**
- * Whether, of two controllers with one id, the first runs on a directory that was removed before the second joined. The state
- * comes first, because generations start from an earlier count after a recovery or a restore.
+ * For two controllers with the same id: whether the first runs on a directory that was removed before the second joined. The
+ * state takes precedence over the generation, because a recovery or a restore can reset generations to an earlier count.
  */
 export function isOfEarlierDirectory(one: Directory, other: Directory): boolean {
   const [generation, otherGeneration] = [one.generation ?? 0, other.generation ?? 0];
@@ -100,8 +103,8 @@ export function isOfEarlierDirectory(one: Directory, other: Directory): boolean 
 }
 
 /**
- * Whether a status was overtaken by the held one, and must be ignored. Once the held one is silent, any status counts: the
- * controller may have come back on an empty directory, with a lower incarnation.
+ * Whether a status is older than the stored one, and must be ignored. Once the stored status is stale, any status is accepted,
+ * because the controller may have restarted on an empty directory, with a lower incarnation.
  */
 export function isOvertaken(status: NodeStatus, held: HeardStatus, now: number): boolean {
   if (ageOf({ now }, held) > silentAfterMs) return false;
@@ -128,7 +131,10 @@ export function claimants(facts: ClusterFacts): readonly Leader[] {
   );
 }
 
-/** The leader of the highest term, if its status is not older than `ageMsMax` and no member has gone past that term. */
+/**
+ * The leader with the highest term, provided that its status is not older than `ageMsMax`, and that no member is in a later
+ * term.
+ */
 export function leaderOf(facts: ClusterFacts, ageMsMax: number = silentAfterMs): Leader | null {
   const first = claimants(facts).find(({ record }) => ageOf(facts, record) <= ageMsMax);
   if (first === undefined) return null;
@@ -142,7 +148,10 @@ export function leaderOf(facts: ClusterFacts, ageMsMax: number = silentAfterMs):
   return first;
 }
 
-/** The leader. While the console is disconnected: the last leader that it heard, whose history it still holds. */
+/**
+ * The current leader or, while the console is disconnected, the last leader that it heard. The console still shows that
+ * leader's data.
+ */
 export function lastLeaderOf(facts: ClusterFacts): Leader | null {
   return leaderOf(facts, facts.connection.up ? silentAfterMs : Number.POSITIVE_INFINITY);
 }
@@ -221,14 +230,14 @@ function isGone({ ageMs }: MemberRow): boolean {
 }
 
 /**
- * Controllers that may hold a copy of the model, and so backups of it. Those never heard are left out, because nothing is known
- * of their files.
+ * Controllers that may hold a copy of the model, and therefore backups of it. Controllers that were never heard are omitted,
+ * because nothing is known about their files.
  */
 export function keepersOf(facts: ClusterFacts): readonly MemberRow[] {
   return membersOf(facts).filter((row) => row.record !== null && row.record.status.state !== 'blank');
 }
 
-/** Whether this blank controller begins no cluster, because it has seen a sign of an earlier one. */
+/** Whether this blank controller refuses to form a cluster, because it has seen evidence of an earlier one. */
 export function knowsEarlierCluster({ alarms }: NodeStatus): boolean {
   return alarms.some(({ code }) => code === 'earlier-cluster');
 }

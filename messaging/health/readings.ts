@@ -1,4 +1,4 @@
-/** The figures of a status that the console draws as charts. Each controller keeps its own for some minutes. */
+/** The values in a status that the console draws as charts. Each controller keeps its own values for `readingSecondsMax`. */
 import type { NodeStatus } from '../schemas/status.js';
 import { lagOf } from './members.js';
 

@@ -14,6 +14,6 @@ export interface Reason {
   readonly operation?: string;
   /** Position of the change of the model that is concerned, such as `r42@3`. */
   readonly change?: string;
-  /** When the alarm was raised, in milliseconds since 1970 by the controller's clock, where one reports it. */
+  /** If the reason is an alarm, the time when it was raised, in milliseconds since 1970 by the controller's clock. */
   readonly since?: number | null;
 }

@@ -49,7 +49,8 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
         node: id,
       });
     } else if (facts.startedAt === null || rival.record.heardAt > record.roleSince.at + staleAfterMs / 2) {
-      // A claim from before the election is outdated, not false. Only a status published since then counts, or an answer given just now.
+      // A claim from before the election is merely outdated. Report the rival only for a status that was published after the
+      // election, or that it has just sent in answer to a request.
       reasons.push({
         code: 'stale-leader',
         level: 'warn',
@@ -202,7 +203,7 @@ function insiderReasons(
 function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: string): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
-  // The leader does not reach the member and its last status is old, so that status does not prove that it runs.
+  // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
   const answersLeader = progress?.active === true && !isUnheard(progress);
   const unheard = row.silent || (progress !== null && !answersLeader && (row.ageMs ?? 0) > staleAfterMs);
   if (unheard && !(row.leads && leader !== null)) {
@@ -352,7 +353,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
   return [...reasons, ...versionReasons(rows)];
 }
 
-/** Missing routers do not harm the cluster, but their users notice. */
+/** Offline routers do not harm the cluster, but they affect their users. */
 export function routerReasons(leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
   const { online, known } = leader?.record.status.routers ?? { online: 0, known: 0 };
   const away = known - online;

@@ -12,8 +12,8 @@ export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
 }
 
 /**
- * Compares clocks by the time that each status carries. The age of a status, by this console's clock, is the difference of the
- * clocks plus some milliseconds on the way. The median clock is taken as right.
+ * Compares the clocks of the controllers by the timestamps in their statuses. The age of a status by this console's clock is
+ * the offset between the two clocks, plus a few milliseconds for delivery. The median clock is assumed to be correct.
  */
 function clockReasons(facts: ClusterFacts): readonly Reason[] {
   const aheads = [...facts.nodes.values()]

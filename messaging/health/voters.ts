@@ -29,8 +29,8 @@ export const isRecovering = (status: NodeStatus | null | undefined): boolean =>
   status?.alarms.some(({ code }) => code === 'past-lost' || code === 'log-damaged') === true;
 
 /**
- * The absent controllers without which recovering members cannot vote again while there is no leader. Learners are among
- * them, because any member may hold the lost entries.
+ * The absent controllers that must answer before recovering members can vote again while there is no leader. They include
+ * learners, because any member may hold the lost entries.
  */
 export function awaitedMembers(configuration: ConfigurationView, heard: readonly NodeStatus[]): readonly string[] {
   const { voters, votersOutgoing, learners } = configuration;
@@ -54,7 +54,10 @@ export function inabilityOf({ progress, status, leads }: Evidence): Inability | 
 export const isStalled = (progress: ProgressView | null | undefined): boolean =>
   (progress?.stalledMs ?? 0) > (progress?.stalledMsMax ?? acknowledgedMsMax);
 
-/** A new leader assumes for a second that its members live. Until a member has answered, nothing proves that. */
+/**
+ * For a second after its election, a leader assumes that all members are alive. A member counts only when it has actually
+ * answered.
+ */
 export const isUnheard = (progress: ProgressView | null | undefined): boolean =>
   progress?.active === true && progress.lastContactMs === null;
 
@@ -81,7 +84,7 @@ const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolea
   recovering: (names, areMany) => `${names} ${areMany ? 'are' : 'is'} receiving lost entries again`,
 };
 
-/** `the disks of n2 and n3 are full; n4 is away`; empty where all are able. */
+/** For example, `the disks of n2 and n3 are full; n4 is away`. Empty if all voters are able. */
 export function inabilitiesInWords(inabilities: ReadonlyMap<string, Inability | null>): string {
   const sentences = (Object.keys(inabilityWords) as Inability[]).flatMap((inability) => {
     const names = [...inabilities].flatMap(([voter, found]) => (found === inability ? [voter] : []));

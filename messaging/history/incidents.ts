@@ -1,16 +1,16 @@
 /**
- * Groups events into incidents: troubles that began close together, until all of them have ended. Pure, so that the console,
- * the command line and the support bundle tell the same story.
+ * Groups events into incidents. An incident consists of troubles that began close together, and lasts until all of them have
+ * ended. Pure, so that the console, the command line and the support bundle report the same incidents.
  *
- * Each event opens or closes *troubles*: no leader, a member that is away, an alarm, a failed operation. A trouble belongs
- * to the incident in which something happened shortly before, or else begins a new one.
+ * Each event opens or closes *troubles*, such as a missing leader, an unreachable member, an alarm or a failed operation. A new
+ * trouble joins an incident in which something happened shortly before. If there is none, it begins a new incident.
  */
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../schemas/events.js';
 import { formatDuration, listed } from '../text/words.js';
 import { eventKeyOf } from './kinds.js';
 
 export interface Incident {
-  /** The same however much of the history is read, as long as the incident's beginning is in it. */
+  /** Does not depend on how much of the history is read, as long as that includes the beginning of the incident. */
   readonly id: string;
   /** `leader lost`, `ctrl2 away`, … */
   readonly title: string;
@@ -31,14 +31,14 @@ const togetherMs = 10_000;
 const noticedAfterMs = 1_000;
 
 interface Trouble {
-  /** Another trouble with this key is a repetition, while this one lasts. */
+  /** While this trouble lasts, another trouble with the same key counts as a repetition. */
   readonly key: string;
   readonly title: string;
-  /** The higher, the rather it names the incident. */
+  /** The trouble with the highest weight gives the incident its title. */
   readonly weight: number;
   readonly startedAt: number;
   endedAt: number | null;
-  /** Subjects, their predicates, and when that happened. Subjects with the same predicate share a sentence. */
+  /** The clauses of the description, each with its time. Subjects with the same predicate are combined into one clause. */
   readonly told: (readonly [subject: string, words: string, at: number])[];
   /** For a missing leader: the members that reported it. */
   readonly witnesses?: Set<string>;
@@ -89,7 +89,7 @@ class Groups {
   close(event: QuorateEvent, at: number, key: string, ...told: Trouble['told']): void {
     const held = this.find(key);
     if (held === undefined) {
-      // Another event about the same end, such as the leader's, that the member answers again.
+      // The trouble has already ended, but several events can report the same end. Add this one to the incident too.
       const group = this.#near(at);
       if (group?.troubles.some((each) => each.key === key) === true) group.events.add(event);
       return;
@@ -111,7 +111,7 @@ class Groups {
     return this.all.flatMap(({ troubles }) => troubles.flatMap((each) => (each.endedAt === null ? [each.key] : [])));
   }
 
-  /** The newest group in which something began or ended about then. */
+  /** The newest group in which a trouble began or ended close to the given time. */
   #near(at: number): Group | undefined {
     return this.all.findLast(({ moments }) => moments.some((moment) => Math.abs(at - moment) <= togetherMs));
   }
@@ -148,7 +148,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     case 'peer.connected':
       for (const id of ids) groups.close(event, at, away(id), [id, 'came back', at]);
-      // Only a leader reports this. The member that missed a leader may have restarted, and will not say that it has one.
+      // Only a leader publishes this event, so the cluster has a leader. The member that reported none may have restarted, and
+      // would then never report the end.
       groups.close(event, at, noLeader);
       return;
     case 'member.removed':
@@ -159,12 +160,12 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       }
       return;
     case 'quorum.regained':
-      // A leader that only hung, or that one member did not hear, goes on without an election.
+      // A leader that only paused, or that just one member could not hear, continues without an election.
       groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again', at]);
       return;
     case 'members.changed':
       groups.close(event, at, noLeader);
-      // A member that was removed is missed no more.
+      // A removed member no longer counts as unreachable.
       for (const key of groups.keys())
         if (key.startsWith(away('')) && !ids.some((id) => key === away(id))) groups.close(event, at, key);
       return;
@@ -182,7 +183,10 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
   }
 }
 
-/** A member that a leader reports as away hears no leader because it is cut off, while the cluster still has one. */
+/**
+ * If a leader reports a member as unreachable, that member hears no leader because it is cut off. The cluster itself still has
+ * a leader.
+ */
 function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   const { event_src_id: id, eventType } = event;
   const words = eventType === 'quorum.lost' ? 'lost its quorum' : 'heard no leader';
@@ -197,7 +201,7 @@ function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   groups.open(event, at, trouble).witnesses?.add(id);
 }
 
-/** The same, if the member's report came before the leader's. */
+/** Handles the same case as `readLeaderless`, if the member's report arrived before the leader's. */
 function dismissWitness(groups: Groups, id: string): void {
   const held = groups.find(noLeader);
   const witnesses = held?.trouble.witnesses;
@@ -206,7 +210,7 @@ function dismissWitness(groups: Groups, id: string): void {
   groups.find(away(id))?.trouble.told.push(...held.trouble.told);
 }
 
-/** A controller that starts proves that it was away, also when no leader was there to miss it. */
+/** The start of a controller proves that it was down, even if there was no leader to report that. */
 function readStart(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   if (groups.find(away(id)) === undefined && event.downMs !== undefined)
     openAway(groups, event, at, id, at - event.downMs);
@@ -237,7 +241,7 @@ function openAway(groups: Groups, event: ClusterEvent, at: number, id: string, s
 function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   const { leaderId, previousLeaderId, waitedMs = 0 } = event;
   const leader = leaderId ?? event.event_src_id;
-  // The cluster asked for this change of leader, and nobody noticed it.
+  // A leadership transfer is planned, and does not disturb clients, so it is not a trouble.
   if (event.handedOver === true) return;
   const told: Trouble['told'] =
     previousLeaderId === undefined
@@ -321,7 +325,7 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   };
 }
 
-/** How the words go on after several names. */
+/** The plural forms of predicates, for clauses with several subjects. */
 const ofSeveral: Readonly<Record<string, string>> = {
   'was stopped': 'were stopped',
   'was removed': 'were removed',
@@ -334,7 +338,7 @@ const ofSeveral: Readonly<Record<string, string>> = {
 function inWords(troubles: readonly Trouble[], writesWaitedMs: number): string {
   const subjects = new Map<string, Set<string>>();
   for (const [subject, words] of troubles.flatMap(({ told }) => told).sort((a, b) => a[2] - b[2])) {
-    // The sum of all waits stands where the last one ended.
+    // The total wait is mentioned once, at the place where the last wait ended.
     if (words === 'waited') subjects.delete(words);
     if (words === '') subjects.set(subject, new Set());
     else subjects.set(words, (subjects.get(words) ?? new Set()).add(subject));
@@ -355,7 +359,10 @@ const threatsToWrites: ReadonlySet<string> = new Set([
   'storage-full',
 ]);
 
-/** Continues "writes …". Only a newly elected leader measures a wait, so a missing figure does not prove that writes went on. */
+/**
+ * Completes the sentence "writes …". Only a newly elected leader measures a wait, so a missing value does not prove that writes
+ * continued.
+ */
 export function writesDuring({ writesWaitedMs, events }: Incident): string {
   if (writesWaitedMs !== null) return `waited ${inSeconds(writesWaitedMs)}`;
   const cutOff = events.flatMap((event) =>
@@ -371,10 +378,10 @@ export function writesDuring({ writesWaitedMs, events }: Incident): string {
   return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'went on';
 }
 
-/** A wait of this length is more than the usual change of leader, which clients bridge by retrying. */
+/** A wait of this length exceeds a normal leader change, which clients hide by retrying. */
 const outageMs = 2_000;
 
-/** Whether the cluster as a whole took no writes, and not only for an election. Such an incident is an error, not a warning. */
+/** Whether the whole cluster accepted no writes for longer than an election takes. Such an incident is an error, not a warning. */
 export function isOutage(incident: Incident): boolean {
   const { writesWaitedMs } = incident;
   return writesWaitedMs === null ? writesDuring(incident) !== 'went on' : writesWaitedMs >= outageMs;

@@ -4,7 +4,7 @@ import type { QuorateEvent } from '../schemas/events.js';
 export const historyKinds = ['alert', 'election', 'member', 'operation', 'router', 'model'] as const;
 export type HistoryKind = (typeof historyKinds)[number];
 
-/** Beginnings of the types of cluster events. A type that is not listed is about the members. */
+/** Maps prefixes of cluster event types to kinds. A type without a listed prefix has the kind `member`. */
 const kindOfType: readonly (readonly [beginning: string, kind: HistoryKind])[] = [
   ['leadership.', 'election'],
   ['state.', 'election'],
@@ -35,9 +35,10 @@ export function historyKindOf(event: Pick<QuorateEvent, 'namespace'> & { readonl
 }
 
 /**
- * Two events with the same key are one event, heard twice. A change of the model is known by its position, because a new leader
- * repeats changes that the old one may not have published, and an alert of a router by its id, because the router repeats it.
- * Controllers count the ids of other events anew after they lost their data directory, so the time belongs to the key.
+ * Two events with the same key are the same event, received twice. A change of the model is identified by its position, because
+ * a new leader repeats changes that the old one may not have published. An alert of a router is identified by its id, because
+ * the router repeats it. For all other events, the key also includes the time, because a controller that has lost its data
+ * directory reuses event ids.
  */
 export function eventKeyOf(event: QuorateEvent): string {
   switch (event.namespace) {

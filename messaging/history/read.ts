@@ -53,7 +53,7 @@ export async function readHistory(
   return { events: events.slice(0, eventsMax), keptSince };
 }
 
-/** The last event, and the lowest change of the model, of all pages up to this one. */
+/** The cursor for the next page: the oldest event and the lowest index of a model change in all pages so far. */
 function afterPage(events: readonly QuorateEvent[], before: Before | undefined): Before {
   const event = events.findLast(({ namespace }) => namespace !== 'entityChange');
   const change = events.findLast((each) => each.namespace === 'entityChange');
@@ -73,7 +73,7 @@ export const withoutHistory = {
   remedy: 'Upgrade one controller, then ask again: it keeps events from then on.',
 } as const;
 
-/** During an upgrade, some controllers know the request already. */
+/** During an upgrade, some controllers may already support the request. */
 async function nodeThatKnows(client: ApiClient, cause: unknown): Promise<string> {
   for (const { node, state } of await client.collectStatus(listenMs)) {
     if (state !== 'member' && state !== 'standalone') continue;

@@ -22,7 +22,7 @@ export interface Table {
   readonly addedColumns?: Readonly<Record<string, 'TEXT' | 'INTEGER'>>;
 }
 
-/** Changes a database of version `to - 1` into one of version `to`. Runs inside the transaction of the opening. */
+/** Migrates a database from version `to - 1` to version `to`. Runs inside the transaction that opens the database. */
 export interface Migration {
   readonly to: number;
   readonly up: (database: Connection) => void;
@@ -46,13 +46,13 @@ export interface Schema {
 export interface OpenOptions {
   readonly synchronous: 'FULL' | 'NORMAL';
   readonly journalMode?: 'WAL' | 'DELETE';
-  /** Pages kept in memory; SQLite's own default (16 MiB) where it is not given. */
+  /** Size of the page cache. Defaults to SQLite's own setting (16 MiB). */
   readonly cacheKibibytes?: number;
   /** See {@link layOutLog}. */
   readonly layOutLog?: boolean;
 }
 
-/** Time limit for a lock. Only readers of snapshots hold one, for a short time. */
+/** How long to wait for a lock. Only readers of snapshots hold one, and only briefly. */
 const busyTimeoutMs = 5_000;
 /** Size of the write-ahead log, in pages of 4 KiB, at which SQLite writes it back into the database. */
 const checkpointPages = 2_000;
@@ -87,9 +87,9 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
 }
 
 /**
- * Gives the write-ahead log its full size from the beginning. Syncing a growing file also writes the file system's own
- * metadata, which takes about as long again (ext4: 0.29 ms a commit against 0.18 ms). SQLite overwrites the zeros and never
- * takes them for data, because each of its frames carries the log's own salt.
+ * Preallocates the write-ahead log to its full size. Syncing a growing file also writes file system metadata, which takes about
+ * as long again (see docs/performance.md). SQLite overwrites the zeros and never mistakes them for data, because each of its
+ * frames carries the salt of the log.
  */
 function layOutLog(database: Connection, path: string): void {
   // Earlier builds let SQLite fill the log through this table, and a killed process may have left it behind.
@@ -250,7 +250,7 @@ export function toStorageError(error: unknown, path: string, tryToWrite = trialW
   if (error.code === 'SQLITE_FULL' || error.code === 'SQLITE_IOERR_SHMSIZE')
     return new QuorateError('storage-full', `No room is left to write ${path}.`, because);
   if (error.code === 'SQLITE_NOMEM') return new QuorateError('out-of-memory', undefined, because);
-  // SQLite has only general codes for a quota, a read-only disk, and missing inodes or descriptors.
+  // SQLite reports only generic codes for an exceeded quota, a read-only disk, and a lack of inodes or descriptors.
   const found = /^SQLITE_(IOERR|CANTOPEN|READONLY)/.test(error.code) ? tryToWrite(dirname(path)) : undefined;
   if (found !== undefined) return toQuorateError(found);
   if (error.code.startsWith('SQLITE_IOERR'))

@@ -1,6 +1,6 @@
 /**
- * `history.db`: the events that this controller published and heard. No promise of the cluster depends on it, so a damaged
- * file is replaced by an empty one, which the other controllers fill again.
+ * `history.db` stores the events that this controller published or received. No guarantee of the cluster depends on it, so a
+ * damaged file is replaced by an empty one, and the events are fetched again from the other controllers.
  */
 import { randomUUID } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -24,7 +24,7 @@ export interface HistoryQuery {
   readonly since: number;
   readonly until: number;
   readonly kinds: readonly HistoryKind[];
-  /** Only events that come after this one in the order of a page. */
+  /** Returns only events that are older than this one. */
   readonly before?: { readonly at: number; readonly id: string };
   readonly limit: number;
 }
@@ -32,7 +32,10 @@ export interface HistoryQuery {
 export interface HistoryBounds {
   /** Events before this time are deleted. */
   readonly oldest: number;
-  /** Number of events that are kept; at most half of them are about routers, so that a flapping fleet displaces nothing else. */
+  /**
+   * Maximum number of events to keep. At most half of them may be about routers, so that flapping routers cannot displace all
+   * other events.
+   */
   readonly eventsMax: number;
 }
 
@@ -74,11 +77,11 @@ const historySchema: Schema = {
   holdsData: () => false,
 };
 
-/** Names in `marks` that are no ids of controllers. */
+/** Reserved keys in `marks`, which cannot be ids of controllers. */
 const [ownMark, clusterMark] = ['.own', '.cluster'];
 
 export class HistoryStore {
-  /** Distinguishes this file from one that takes its place. */
+  /** Distinguishes this file from a later one that replaces it. */
   readonly id: string;
   readonly #path: string;
   readonly #database: Connection;
@@ -88,7 +91,7 @@ export class HistoryStore {
     this.#path = path;
     this.#database = open(path);
     const found = this.mark(clusterMark);
-    // The directory was reset, by a release that leaves this file, and serves another cluster now.
+    // The directory was reset by a release that does not remove this file, and now belongs to another cluster.
     if (found !== undefined && found.store !== cluster)
       this.#run(() => this.#database.exec('DELETE FROM events; DELETE FROM marks'));
     this.setMark(clusterMark, { store: cluster, seq: 0 });
@@ -96,7 +99,7 @@ export class HistoryStore {
     this.setMark(ownMark, { store: this.id, seq: 0 });
   }
 
-  /** Rows whose key is there already are left out. */
+  /** Skips rows whose key already exists. */
   add(rows: readonly HistoryRow[]): void {
     const insert = this.#database.prepare<HistoryRow>(
       'INSERT OR IGNORE INTO events (key, at, id, kind, body) VALUES (@key, @at, @id, @kind, @body)',
@@ -123,7 +126,7 @@ export class HistoryStore {
     );
   }
 
-  /** In the order in which they were written here, for another controller that reads all of them. */
+  /** Returns rows in the order in which they were written, for another controller that is copying this history. */
   after(seq: number, limit: number): readonly { readonly seq: number; readonly body: string }[] {
     return this.#run(() =>
       this.#database
@@ -141,7 +144,7 @@ export class HistoryStore {
     );
   }
 
-  /** How far the history of this controller was read. */
+  /** How far the history of the given controller has been read. */
   mark(controller: string): HistoryMark | undefined {
     return this.#run(() =>
       this.#database.prepare<[string], HistoryMark>('SELECT store, seq FROM marks WHERE name = ?').get(controller),
@@ -156,7 +159,7 @@ export class HistoryStore {
     );
   }
 
-  /** Deletes what is beyond the bounds, at most `rowsMax` rows at a time. Returns whether there may be more. */
+  /** Deletes rows that exceed the bounds, at most `rowsMax` per call. Returns whether more rows may remain to be deleted. */
   prune({ oldest, eventsMax }: HistoryBounds, rowsMax: number): boolean {
     const excess = (condition: string, max: number): number => {
       const count = this.#database.prepare<[], number>(`SELECT count(*) FROM events ${condition}`).pluck().get() ?? 0;

@@ -111,13 +111,13 @@ export interface StorageOptions {
   readonly directory: string;
   /** Lock of the directory; taken here if not given, and released by `close`. */
   readonly lock?: DirectoryLock;
-  /** Origin that snapshots name: cluster, controller and version. */
+  /** The cluster, controller and version that snapshots record as their origin. */
   readonly clusterName: string;
   readonly nodeId: string;
   readonly softwareVersion: string;
   /** Time of day in milliseconds since 1970, for manifests. */
   readonly now: () => number;
-  /** Replaces the threads, whose timing the simulator could not repeat. */
+  /** Replaces the threads in the simulator, which could not reproduce their timing. */
   readonly background?: {
     readonly runJob: JobRunner;
     readonly prepareHash: (model: HashedModel) => Promise<PreparedHash>;
@@ -127,19 +127,19 @@ export interface StorageOptions {
 /** Rows deleted in one slice of a compaction: about a millisecond. */
 const compactRowsMax = 1_000;
 
-/** A storage on files. */
+/** Storage that is backed by files. */
 export interface DirectoryStorage extends ControllerStorage {
   /**
-   * Goes on alone: a new timeline, a configuration with this controller as its only voter, on all that model and log hold.
-   * Nothing may write meanwhile. A crash leaves the old state or the new one; see `recover.ts`. Rejects with `removed`,
-   * `not-a-member`, `damaged`, `storage-full`, having changed nothing.
+   * Makes this controller the only voter, on a new timeline that keeps everything in its model and its log. Nothing else may
+   * write meanwhile. A crash leaves either the old state or the new one; see `recover.ts`. Rejects with `removed`,
+   * `not-a-member`, `damaged` or `storage-full`, in which case nothing has changed.
    */
   recover(request: RecoverRequest): Promise<Recovered>;
   /** Reads a snapshot file whole, in the worker thread. Rejects with `snapshot-invalid` or `newer-schema`. */
   verifySnapshot(path: string): Promise<SnapshotFile>;
   /** Call this before the process exits: Node crashes if it ends a thread in the middle of a call to SQLite. */
   endHashing(): Promise<void>;
-  /** Describes a database that was deleted, replaced or mounted over since it was opened; null if there is none. */
+  /** Describes a database that was deleted, replaced or hidden by a mount since it was opened; null if there is none. */
   lostFile(): string | null;
   /** Number of snapshots written since the storage was opened. */
   snapshotsWritten(): number;
@@ -159,7 +159,7 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     dropDamagedTail({ raft, model });
     if (raft.isCopy()) {
       markCopyAsRecovering({ raft, model });
-      // The original may have begun the cluster since, and voted in it.
+      // Forget a promise to found a cluster: the original directory may have founded it since the copy, and voted in it.
       raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
     }
     raft.noteOrigin();
@@ -200,7 +200,7 @@ class FileStorage implements DirectoryStorage {
   #lastHash = Promise.resolve();
   readonly #shelf: SnapshotShelf;
   readonly #openFiles = new OpenFiles();
-  /** Runs exchanges of model and log one after the other. */
+  /** Serialises the operations that replace the model or the log. */
   #exchanges: Promise<unknown> = Promise.resolve();
   #closed = false;
 
@@ -461,7 +461,7 @@ class FileStorage implements DirectoryStorage {
     this.discardRestore();
   }
 
-  /** Undefined if another connection would not read the model that is in use. */
+  /** Describes the current model for the worker thread. Undefined if the worker could not read that model from the file. */
   #replacedModel(): RestoredModel['replaces'] {
     try {
       this.#model.commit();
@@ -479,7 +479,7 @@ class FileStorage implements DirectoryStorage {
     emptyFolder(this.#stagingFolder);
   }
 
-  /** Exchanges the model and keeps the log, because the new model contains the log's entries up to `index`. */
+  /** Replaces the model and keeps the log, because the new model contains the log's entries up to `index`. */
   async #exchangeModel(file: string, index: Index, term: Term): Promise<void> {
     // Wait for the worker: it opens the old model by its file name.
     await this.#worker.idle();

@@ -52,8 +52,8 @@ export const modelSchema: Schema = {
       )`,
     },
     {
-      // The table has rowids, so that bodies are appended in order. Random ids then only spread over the small pages of an
-      // index.
+      // The table has rowids, so that bodies are appended in order. Random ids then cause scattered writes only in the index,
+      // which is much smaller.
       name: 'entities',
       sql: `CREATE TABLE IF NOT EXISTS entities (
         kind TEXT NOT NULL,
@@ -78,7 +78,7 @@ export const modelSchema: Schema = {
     {
       // `entity` is null for a refusal, whose code and message are in `refusal`. For an update, `refusal` holds the values that
       // were replaced, because earlier versions could not read a file with another column. Request ids are unique. The store
-      // guards that in memory, because an index over random ids would cost as much as the rest of a write.
+      // enforces that in memory, because an index over random ids would cost as much as the rest of a write.
       name: 'journal',
       sql: `CREATE TABLE IF NOT EXISTS journal (
         idx INTEGER PRIMARY KEY,

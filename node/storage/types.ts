@@ -1,9 +1,9 @@
 /**
- * The interface of storage. It has two implementations that pass the same contract tests: SQLite files (`openStorage`), and
- * memory (`memory.ts`), on which the simulator builds a disk that forgets, tears and lies.
+ * The interface of storage. Two implementations pass the same contract tests: one uses SQLite files (`openStorage`), and the
+ * simulator's keeps its data in memory, where it can simulate lost, torn and corrupted writes.
  *
- * Everything on the hot path is synchronous: when `persist` returns, its batch is on disk. Long work (snapshots,
- * verification, copying files) is asynchronous and runs in a worker thread.
+ * Everything on the hot path is synchronous: when `persist` returns, its batch is on disk. Long work (snapshots, verification,
+ * copying files) is asynchronous and runs in a worker thread.
  */
 import type { QuorateError } from '../../messaging/errors.js';
 import type { IndexType, Timeline } from '../../messaging/position.js';
@@ -37,7 +37,7 @@ export interface Identity {
   readonly generation?: number | undefined;
 }
 
-/** The last entry that the model contains and the log no longer does. The model holds the configuration at that point. */
+/** The last entry that was compacted out of the log. The model contains that entry, and the configuration at that point. */
 export interface CompactionPoint {
   readonly index: Index;
   readonly term: Term;
@@ -51,8 +51,8 @@ export interface RemovedMark {
   /** Index of the removal in the log, as far as it is known. */
   readonly index: Index;
   /**
-   * Set if no entry removed this member, but a recovery left its log behind and began this timeline. The member takes no
-   * part in either.
+   * Set if the member was not removed by a log entry, but left behind by a recovery that began this timeline. The member then
+   * serves in neither timeline.
    */
   readonly leftBehindBy?: Timeline;
 }
@@ -85,14 +85,17 @@ export interface RaftStore extends LogStore, NoteStore {
   hardState(): HardState;
   identity(): Identity | null;
   /**
-   * A number that rises each time the directory is opened to serve: the time of day, or the last number plus one if that is
-   * higher. So a member on an older copy of a directory, or on an empty one, begins an incarnation later than any that it does not
-   * know of.
+   * A number that increases each time the directory is opened to serve. It is the time of day, or the previous number plus one
+   * if that is higher. A member that starts on an older copy or an empty directory therefore still gets a higher number than
+   * the incarnations that it has forgotten.
    */
   incarnation(): number;
   /** The incarnation before this one; 0 on the first start. */
   incarnationBefore(): number;
-  /** Makes the next incarnation higher than this one, which other members have heard. Durable when it returns. */
+  /**
+   * Ensures that the next incarnation is higher than `incarnation`, which other members have already seen. Durable when it
+   * returns.
+   */
   beginAfter(incarnation: number): void;
   /** Begins the next incarnation, as opening the directory again would. No member may run meanwhile. */
   renewIncarnation(): void;
@@ -109,18 +112,21 @@ export interface RaftStore extends LogStore, NoteStore {
   persist(batch: PersistBatch): void;
   /** Syncs outside the main thread, for slow disks; absent in a store that cannot do that. */
   readonly background?: BackgroundSync;
-  /** Durable when it returns. Refused with `wrong-cluster` or `wrong-node` where another identity is there already. */
+  /** Durable when it returns. Throws `wrong-cluster` or `wrong-node` if the directory already has another identity. */
   setIdentity(identity: Identity): void;
   /** Durable when it returns. `removedMark` reports the mark even if this throws `storage-full`. */
   markRemoved(mark: RemovedMark): void;
-  /** The required log end stored last; the core knows whether it is reached. */
+  /** The last stored required log end. The Raft core determines whether the log has reached it. */
   requiredLogEnd(): RequiredLogEnd | null;
   /**
    * Drops a damaged entry and all after it, none of them known to be committed, and stores the resulting required log end in the same
    * write. The core must then be created again from the remaining log.
    */
   dropDamagedFrom(index: Index): void;
-  /** Takes the directory out of service for good and stores the reason: the next start refuses. Durable when it returns. */
+  /**
+   * Takes the directory out of service permanently, and stores the reason. Every later start is refused. Durable when it
+   * returns.
+   */
   markDamaged(sentence: string): void;
   /** Reads every entry of the log and verifies its checksum; returns at most the first 100 indexes that fail or are missing. */
   damagedEntries(): readonly Index[];
@@ -181,7 +187,7 @@ export interface SnapshotManifest {
   readonly contentSha256: string;
 }
 
-/** Facts that a follower needs before it asks for the first chunk. */
+/** The description of a snapshot that a follower needs before it requests the first chunk. */
 export interface StagingMeta {
   readonly sizeBytes: number;
   readonly sha256: string;
@@ -193,8 +199,8 @@ export interface Staging {
   /** Bytes received so far: chunks arrive in order, and the next one begins here. Survives a restart. */
   readonly receivedBytes: number;
   /**
-   * Returns whether the chunk was accepted: not if it is empty, does not begin at `receivedBytes`, or reaches beyond the
-   * size.
+   * Returns whether the chunk was accepted. A chunk is refused if it is empty, does not begin at `receivedBytes`, or extends
+   * beyond the size of the file.
    */
   writeChunk(offset: number, bytes: Uint8Array): boolean;
   /**
@@ -238,7 +244,7 @@ export interface KindDifference {
   readonly changed: number;
   /** Entities in the model and not in the file. */
   readonly removed: number;
-  /** The first names of each, as they are in the file, or, if removed, in the model. */
+  /** The first few names in each group. They are taken from the file or, for removed entities, from the model. */
   readonly names: {
     readonly added: readonly string[];
     readonly changed: readonly string[];
@@ -271,8 +277,8 @@ export interface StandaloneState {
 }
 
 /**
- * A change between a cluster and a standalone controller: the same model continues on a new timeline with another way of
- * counting. See `node/model/timeline.ts`.
+ * A change between a cluster and a standalone controller. The same model continues on a new timeline, with the other index
+ * type. See `node/model/timeline.ts`.
  */
 export interface ModeChange {
   readonly indexType: IndexType;
@@ -302,9 +308,9 @@ export interface Storage {
    */
   createSnapshot(path?: string, origin?: SnapshotOrigin, sequence?: number): Promise<SnapshotFile>;
   /**
-   * A snapshot for followers that stands at `indexMin` or later: the last one made for them, or a new one. Calls during its
-   * creation get the same snapshot. The last two are kept until the directory is opened again. `spoilt`: checksum of a
-   * snapshot that reached a follower damaged, and is not used again.
+   * Returns a snapshot for followers at `indexMin` or later: either the last one that was made for them, or a new one.
+   * Concurrent calls share one new snapshot. The last two snapshots are kept until the directory is opened again. `spoilt` is
+   * the checksum of a snapshot that reached a follower damaged, and must not be used again.
    */
   snapshotForFollowers(indexMin: Index, spoilt?: string): Promise<SnapshotFile>;
   /**
@@ -317,14 +323,14 @@ export interface Storage {
   /** Continues staging the same file if there is one, or begins anew. */
   beginStaging(meta: StagingMeta): Staging;
   /**
-   * Prepares hashing the model in a thread of its own, while writes go on. Resolves when the thread is ready and only needs
-   * to be told the moment to begin. Jobs on whole files wait behind it.
+   * Prepares a thread that hashes the model while writes continue. Resolves when the thread is ready for `begin`. Jobs on whole
+   * files wait until the hash is finished.
    */
   prepareHash(): Promise<PreparedHash>;
   /**
    * Replaces model and log with the staged snapshot. The commit is one transaction of `raft.db`: a crash before it changes
-   * nothing, and after a crash behind it the next opening finishes the install. Durable when it resolves. Waits only for a
-   * snapshot that is being written at the same time.
+   * nothing, and after a later crash the next opening finishes the install. Durable when it resolves. Waits only for a snapshot
+   * that is being written at the same time.
    */
   install(request: InstallRequest): Promise<void>;
   /** Begins a history on a blank directory: identity, timeline, first configuration. As atomic as `install`. */
@@ -340,15 +346,15 @@ export interface Storage {
   /** Lists the changes that restoring the staged file would make. Reads both models whole, in a thread. */
   compareRestore(): Promise<readonly KindDifference[]>;
   /**
-   * Verifies the staged file once more and replaces the entities of the model with those of the file; members, operations
-   * and the log stay. The caller must apply nothing meanwhile. The commit is one transaction of `raft.db`: a crash before it
-   * leaves the old model and the staged file, and after a crash behind it the next opening finishes the restore. Durable
-   * when it resolves. Throws `snapshot-invalid` after deleting the file, or `storage-full`.
+   * Verifies the staged file once more and replaces the entities of the model with those of the file; members, operations and
+   * the log stay. The caller must apply nothing meanwhile. The commit is one transaction of `raft.db`: a crash before it leaves
+   * the old model and the staged file, and after a later crash the next opening finishes the restore. Durable when it resolves.
+   * Throws `snapshot-invalid` after deleting the file, or `storage-full`.
    */
   restoreModel(request: RestoreRequest): Promise<void>;
   /**
    * Replaces the model with a staged snapshot (`beginStaging`) and keeps the log, for a member that cannot apply an entry of
-   * its log. The snapshot must stand between the model and the end of the log. As atomic as `install`.
+   * its log. The snapshot must have an index between that of the model and the end of the log. As atomic as `install`.
    */
   adoptSnapshot(staged: StagedSnapshot): Promise<void>;
   /**
@@ -359,7 +365,7 @@ export interface Storage {
   close(): void;
 }
 
-/** The model of a controller that may serve alone. Without a log, the model itself must make changes durable. */
+/** The model of a controller that can be standalone. Without a log, the model itself must make changes durable. */
 export interface SelfDurableModelStore extends DurableModelStore {
   /**
    * Makes each `commit` sync, so that its changes are durable when it returns. If such a commit fails, the model returns to
@@ -371,9 +377,11 @@ export interface SelfDurableModelStore extends DurableModelStore {
 /** A prepared change of mode. So far it has only made a copy beside the model. */
 export interface PreparedModeChange {
   /**
-   * Synchronous: nothing can be written in between. As atomic as `install`, the commit being one transaction of `raft.db`.
-   * @throws QuorateError `behind` where the model has moved on since the copy was made, `storage-full`: nothing has changed.
-   * Anything that is thrown once `raft.standalone()` has changed comes after the commit: the next opening finishes it.
+   * Puts the copy in place. It is synchronous, so no write can intervene, and as atomic as `install`: the commit is one
+   * transaction of `raft.db`. An error that is thrown after `raft.standalone()` has changed comes after the commit, and the
+   * next opening finishes the change.
+   * @throws QuorateError `behind` if the model has changed since the copy was made, or `storage-full`; nothing has changed
+   * then.
    */
   commit(onStep?: (step: ModeChangeStep) => void): void;
 }
@@ -389,7 +397,10 @@ export interface NoteStore {
 export interface ControllerStorage extends Storage {
   readonly raft: RaftStore;
   readonly model: SelfDurableModelStore;
-  /** The listener is told of any damage found in the model or its snapshots. Readers of the log report damage there. */
+  /**
+   * Calls the listener when damage is found in the model or its snapshots. Damage in the log is reported to the reader of the
+   * log instead.
+   */
   watchDamage(listener: (error: QuorateError) => void): void;
   /** Begins the history of a standalone controller on a blank directory. As atomic as `install`. */
   initialiseStandalone(state: StandaloneState): Promise<void>;

@@ -1,10 +1,9 @@
 /**
- * All effects of workflows on the outside world. The cluster part implements these actions on a running leader; tests
- * implement them in virtual time. Every action must be repeatable, because the engine repeats a step when a new leader takes
- * over.
+ * All effects of workflows on the outside world. The controller implements these actions on a running leader; tests implement
+ * them in virtual time. Every action must be repeatable, because the engine repeats a step when a new leader takes over.
  *
- * An action that fails rejects with a `QuorateError`. Proposals (`proposeConfChange`, `putOperation`) reject with `timeout`
- * or `leadership-lost` if the outcome is unknown; the engine then looks whether the change happened.
+ * An action that fails rejects with a `QuorateError`. Proposals (`proposeConfChange`, `putOperation`) reject with `timeout` or
+ * `leadership-lost` if the outcome is unknown; the engine then looks whether the change happened.
  */
 import type {
   IndexType,
@@ -30,7 +29,7 @@ export interface RoutersArrived {
   readonly connected: number;
   /** Routers on the present timeline. */
   readonly arrived: number;
-  /** Routers whose contents match the model at the position that they named. */
+  /** Routers whose hash matches the model at the position that they reported. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
   readonly different: readonly string[];
@@ -70,7 +69,10 @@ export interface Actions extends FactGatherer {
   proposeConfChange(change: ConfChange, members: readonly Member[]): Promise<void>;
   /** Resolves when the transfer has begun; {@link leadership} shows whether it succeeds. */
   transferLeadership(to: string): Promise<void>;
-  /** Asks a member (or this one) for its progress with the file for a restore, and to fetch it. Null: no answer. */
+  /**
+   * Asks a member, possibly this one, for its progress with the file for a restore, and optionally tells it to fetch the file.
+   * Null if it does not answer.
+   */
   askRestore(node: string, file: RestoreFile, fetchFrom: string | null): Promise<RestoreAnswer | null>;
   /** Tells a member that the file is no longer needed. Never rejects. */
   discardRestore(node: string, file: RestoreFile): Promise<void>;
@@ -95,7 +97,10 @@ export interface Actions extends FactGatherer {
    * standalone. Resolves when the controller serves in the new mode; rejects without a change if that is impossible.
    */
   changeMode(to: IndexType): Promise<void>;
-  /** Lets the routers of these clusters follow this one, and begins a timeline above `epoch`, unless it has begun already. */
+  /**
+   * Allows the routers of these clusters to follow this one, and begins a timeline with an epoch above `epoch`, unless that has
+   * already happened.
+   */
   adoptRouters(given: {
     readonly clusterIds: readonly string[];
     readonly epoch: number;
@@ -119,7 +124,10 @@ export interface Actions extends FactGatherer {
   putOperation(record: OperationRecord): Promise<number>;
   /** Protocol versions of this member. */
   protocol(): VersionRange;
-  /** Raises an alarm about an operation of a newer version that waits because no voter that knows it can lead. Null clears it. */
+  /**
+   * Raises an alarm for an operation of a newer version that has to wait, because no voter that knows its workflow can become
+   * the leader. Null clears the alarm.
+   */
   tellUnknown(operation: Operation | null): void;
   /** Reports an error that is not a failure of the operation itself. */
   reportError(error: unknown, operationId: string | null): void;

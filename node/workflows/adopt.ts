@@ -13,7 +13,7 @@ import { failed, isPassing, waitUntil } from './steps/waits.js';
 
 /** Time limit for committing the entries. Without a quorum, the outcome stays unknown. */
 export const commitMaxMs = 120_000;
-/** Bound of the parameters. Routers of further clusters need another adoption. */
+/** The limit of the parameter schema. Routers of further clusters need another adoption. */
 const clusterIdsMax = 128;
 
 const adoptRouters: Step = {

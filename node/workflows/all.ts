@@ -42,8 +42,8 @@ export function workflowOf({ workflow }: OperationParameters): Workflow {
 }
 
 /**
- * Adds descriptions in words to a record, so that a console need not know the workflow. Unknown workflows of a newer version
- * stay as they are.
+ * Adds a title and an outcome to a record, so that a console need not know the workflow. The record of an unknown workflow from
+ * a newer version is returned unchanged.
  */
 export function inWords(operation: Operation): OperationView {
   const { parameters } = operation;

@@ -1,8 +1,8 @@
 /**
- * Beginnings of a history without a leader: recovery on a survivor, and a new cluster from a file. They cannot be requested
- * like a workflow. Instead, the controller concerned (or the command line on a directory) asks the questions, and storage
- * does the work in one commit that includes this record. So the steps are done whenever the record can be read. The new
- * leader only has to verify that it leads, alone.
+ * Operations that begin a history without a leader: a recovery on a survivor, and a new cluster from a file. They are not
+ * requested like workflows. The controller concerned, or the command line on a data directory, performs the checks. Storage
+ * then does the work in one commit, which includes the record of the operation, so all steps are already done when the record
+ * can be read. The new leader only has to verify that it is the leader and the only voter.
  */
 import type { Beginning, Finding, Operation } from '../../messaging/index.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
@@ -19,7 +19,7 @@ const noWayBack = {
   instead: 'The previous state is in the snapshot that the record names.',
 } as const;
 
-/** A step of a beginning, which is done as a part of one commit. */
+/** A step that storage performs as part of its single commit. */
 function committed(name: string, title: Step['title']): Step {
   return { name, title, noReturn: noWayBack, run: async () => 'it was committed together with this record' };
 }
@@ -43,7 +43,7 @@ const leadsAlone: Verification = {
 
 const beginTimeline = committed('begin-timeline', (target) => `Begin a new timeline, with ${target} as the only voter`);
 
-/** Common to all beginnings: no checks, because these need a leader's facts, and a single voter. */
+/** These operations have no checks, because checks need the facts of a leader, and they end with a single voter. */
 const alone = {
   checks: [],
   verifications: [leadsAlone],
@@ -89,7 +89,7 @@ export function beginningRecord(given: {
   readonly parameters: Beginning;
   readonly by: Requester;
   readonly findings: readonly Finding[];
-  /** Voters of the earlier cluster, and the number that is heard; null if there was no cluster. */
+  /** Number of voters in the earlier cluster, and how many of them are reachable. Null if there was no cluster. */
   readonly before: { readonly voters: number; readonly healthyVoters: number } | null;
   /** Details by name of the step. */
   readonly details?: Readonly<Record<string, string>>;

@@ -1,4 +1,4 @@
-/** A workflow as data, and what its steps are given to work with. */
+/** The definition of a workflow as data, and the context that its steps receive. */
 import type { Impact, OperationParameters, OperationPlan } from '../../messaging/index.js';
 import type { Actions } from './actions.js';
 import type { Check } from './checks/index.js';
@@ -18,27 +18,30 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   readonly name: Parameters['workflow'];
   /** One sentence. */
   readonly summary: string;
-  /** Parameters with which docs/workflows.md shows it. */
+  /** Example parameters for docs/workflows.md. */
   readonly example: Parameters;
   /** A phrase that begins with a verb: "remove ctrl2". */
   title(parameters: Parameters): string;
-  /** A sentence without its full stop that is true when it has succeeded: "ctrl2 is removed". */
+  /** Describes the successful result, without a full stop: "ctrl2 is removed". */
   outcome(parameters: Parameters): string;
-  /** The controller that the request names; null where it names none. */
+  /** The controller that the request names, or null if it names none. */
   controller(parameters: Parameters): string | null;
   /** The target if the request names no controller. Default: the leader. */
   chooseTarget?(facts: Facts): string | null;
   /** The controller that is to become a member, if there is one. It is probed before the checks. */
   candidate?(parameters: Parameters): string;
-  /** Facts that only some workflows need, and that cost something to gather. All but `restore` work on a standalone controller. */
+  /**
+   * Additional facts that are expensive to gather, and that only some workflows need. All except `restore` are available on a
+   * standalone controller.
+   */
   readonly needs?: 'mode' | 'restore' | 'adoption';
   /** Fills in the parameters that the request left open. The operation keeps them when the leader changes. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;
-  /** The first of the entities that the workflow would change, for the plan. */
+  /** The first few entities that the workflow would change, for display in the plan. */
   entities?(facts: Facts): OperationPlan['entities'];
   /** The failures that the cluster can tolerate after the operation. */
   impact(parameters: Parameters, facts: Facts): Impact;
-  /** Asked in this order, all of them, before anything is touched; one that fails stops the workflow. */
+  /** All checks run in this order before anything is changed. If one fails, the operation does not start. */
   readonly checks: readonly Check[];
   readonly steps: readonly Step[];
   /** Conditions that must hold before the operation reports success. */
@@ -46,35 +49,35 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
 }
 
 /**
- * A step brings about one effect, and looks whether it is there already before it does anything: after a change of leader
- * the step that was running runs again.
+ * A step has one effect, and must be idempotent, because a new leader runs the current step again. It therefore first checks
+ * whether its effect is already in place.
  */
 export interface Step {
   readonly name: string;
   /** The step's title on screen; `target` is the controller that the workflow is about. */
   readonly title: (target: string, parameters: OperationParameters) => string;
-  /** Left out of the operation where it does not apply. */
+  /** If this returns false, the step is omitted from the operation. */
   readonly applies?: (parameters: OperationParameters) => boolean;
-  /** From the moment that it begins the operation cannot be cancelled; absent: it may be, and what was done is taken back. */
+  /** If set, the operation cannot be cancelled once this step has begun. Otherwise, a cancellation undoes the completed steps. */
   readonly noReturn?: NoReturn;
-  /** Resolves to what was done, when the effect is there. */
+  /** Resolves to a description of the result when the effect is in place. */
   readonly run: (work: Work) => Promise<string>;
-  /** Takes the effect back, where it is there; also repeatable. Absent: there is nothing to take back. */
+  /** Reverts the effect if it is in place, and must be idempotent too. Absent if there is nothing to revert. */
   readonly undo?: (work: Work) => Promise<string>;
 }
 
-/** Why there is no way back from here, and what to do in its place. */
+/** Explains why a step cannot be undone, and what the operator can do instead. */
 export interface NoReturn {
   /** Completes "it cannot be cancelled any more: ...". */
   readonly because: string;
-  /** A sentence. */
+  /** A sentence that says what to do instead. */
   readonly instead: string;
 }
 
 export interface Verification {
   readonly name: string;
   readonly title: (target: string, parameters: OperationParameters) => string;
-  /** Resolves to what was seen; rejects when it was not seen in time. */
+  /** Resolves to a description of what was observed. Rejects if the effect is not observed in time. */
   readonly run: (work: Work) => Promise<string>;
 }
 
@@ -86,25 +89,29 @@ export interface Work {
   readonly operation: {
     readonly id: string;
     readonly startedAt: number;
-    /** From 1; more where the operation was resumed from the beginning. */
+    /** Starts at 1, and increases each time the operation is resumed from the beginning. */
     readonly attempt: number;
   };
-  /** Throws when the step must end: leadership is lost, or the operator cancelled and may. */
+  /** Throws if the step must stop, because leadership was lost or a cancellation was accepted. */
   readonly checkpoint: () => void;
-  /** Says how far it is. The record is replicated the more rarely, the longer the step takes: see {@link progressIntervalMs}. */
+  /**
+   * Reports the progress of the step. The longer the step takes, the less often the record is replicated: see {@link
+   * progressIntervalMs}.
+   */
   readonly say: (detail: string) => Promise<void>;
   /**
-   * Asks checks again, just before what cannot be taken back: since they were asked first, the leader and others may have
-   * died. Throws where one fails.
+   * Runs checks again just before a step that cannot be undone, because members may have failed since the first run. Throws if
+   * a check fails.
    */
   readonly recheck: (checks: readonly Check[]) => Promise<void>;
-  /** Waits, or returns early because {@link checkpoint} has something to throw. */
+  /** Waits for the given time. Returns early if {@link checkpoint} would throw. */
   readonly pause: (durationMs: number) => Promise<void>;
 }
 
 /**
- * Between two records of a step's progress: at first often, for the eye; later a twentieth of the time that the step has
- * taken, up to a bound. Each record is an entry of the log, and an hour of waiting is not worth tens of thousands of them.
+ * The interval between two progress records of a step. It is short at first, so that the display is responsive. Later it is a
+ * twentieth of the elapsed time, up to a limit, because each record is a log entry, and an hour of waiting must not write tens
+ * of thousands of them.
  */
 export function progressIntervalMs(elapsedMs: number): number {
   return Math.min(progressIntervalMaxMs, Math.max(progressIntervalMinMs, elapsedMs / 20));

@@ -54,7 +54,7 @@ export interface Facts {
   readonly routers: readonly {
     readonly id: string;
     readonly endpointsIndex: number | null;
-    /** Ways of counting indexes that the router understands; null if it has not reported them. */
+    /** The index types that the router understands, or null if it has not reported them. */
     readonly indexTypes?: readonly IndexType[] | null;
   }[];
   /** Index of the present list of controllers. */
@@ -133,7 +133,7 @@ export interface KindDifference {
   readonly added: number;
   readonly changed: number;
   readonly removed: number;
-  /** The first names of each. */
+  /** The first few names in each group. */
   readonly names: {
     readonly added: readonly string[];
     readonly changed: readonly string[];
@@ -161,11 +161,11 @@ export interface Heard {
   readonly status: NodeStatus;
   /** Time since the status was heard, by the leader's monotonic clock. */
   readonly ageMs: number;
-  /** Two incarnations were heard in turn: more than one process uses this id. */
+  /** Whether statuses of two incarnations alternate, which means that more than one process uses this id. */
   readonly twice: boolean;
 }
 
-/** Answers of the target or candidate, with measurements made on the way. */
+/** The answer of the target or candidate to a probe, with the measurements of that request. */
 export type Probe =
   | { readonly type: 'none' }
   | { readonly type: 'unreachable'; readonly reason: string }
@@ -191,7 +191,7 @@ export type Probe =
       readonly deniedSubjects: readonly string[] | null;
     };
 
-/** The healthy voter, other than the leader, that holds most of the log. */
+/** The healthy voter with the longest log, apart from the leader. */
 export function bestSuccessor(facts: Facts): string | null {
   const able = facts.progress.filter(({ id }) => isVoter(facts.configuration, id) && isHealthy(facts, id));
   const [best] = able.toSorted((a, b) => b.match - a.match);

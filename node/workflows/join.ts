@@ -11,7 +11,7 @@ import type { ParametersOf, Step, Verification, Work, Workflow } from './definit
 import { impactWith } from './impact.js';
 import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
-/** A learner with at most this lag counts as caught up; that is less than a moment of load. */
+/** A learner with at most this lag counts as caught up. Under load, this many entries are written within a moment. */
 export const lagSmallMax = 500;
 /** The learner must stay caught up for this long, with steady contact, before it is promoted. */
 export const stabilisationMs = 1_000;
@@ -41,7 +41,7 @@ export const prepareCandidate: Step = {
     return `${member.name} (version ${member.version}) is ready`;
   },
   undo: async (work) => {
-    // A candidate that has stored data ignores this, and learns of its removal from the other members.
+    // A candidate that has already stored data ignores the release, and learns of its removal from the other members.
     await work.actions.releaseCandidate(work.target);
     return `${work.target} is no longer invited`;
   },
@@ -52,7 +52,7 @@ export const addLearner: Step = {
   title: (target) => `Add ${target} as a learner`,
   run: async (work) => {
     if (isMember(work)) return `${work.target} is a member already`;
-    // Ask again, because another leader may have asked first.
+    // Repeat the request to get the candidate's description, because the previous step may have run on another leader.
     const member = await work.actions.prepareCandidate(work.target);
     // A gate may have been raised since the checks, but none is raised while this operation is under way.
     const [beyond] = gatesBeyond(work.actions.raisedGates(), member.protocol);
@@ -69,7 +69,7 @@ export const addLearner: Step = {
   },
   undo: async (work) => {
     const { actions, target } = work;
-    // The log holds the record with `rolling-back` after all earlier proposals, so these are applied by now.
+    // The record with `rolling-back` follows all earlier proposals in the log, so those have been applied by now.
     if (!isMember(work)) return `${target} is not a member`;
     await changeMembership(work, [{ type: 'remove', id: target }], {
       isThere: () => !membersOf(actions.configuration()).includes(target),
@@ -106,8 +106,8 @@ export const catchUp: Step = {
 };
 
 /**
- * Tells the candidate again which cluster to join, if it restarted before it stored anything. A blank candidate that has
- * acknowledged entries to this leader has lost them, and is left alone, because it must not count as caught up.
+ * Tells the candidate again which cluster to join, in case it restarted before it stored anything. The exception is a blank
+ * candidate that has acknowledged entries to this leader: it has lost them, and must not count as caught up.
  */
 async function remindCandidate({ actions, target }: Work): Promise<void> {
   const status = actions.status(target)?.status;
@@ -146,7 +146,7 @@ class CatchUpWatch {
     const snapshot = actions.snapshotProgress(target);
     const match = progress?.match ?? 0;
     const sentBytes = snapshot?.sentBytes ?? 0;
-    // A learner that is level with an idle leader makes no progress either, but has not stalled.
+    // A learner that has caught up with an idle leader makes no progress either, but has not stalled.
     const level = progress !== undefined && match >= actions.log().lastIndex && progress.active;
     if (match > this.match || sentBytes !== this.sentBytes || level) this.movedAt = now;
     this.match = match;

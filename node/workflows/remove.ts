@@ -9,7 +9,10 @@ import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 /** A reachable member learns of its removal within moments. */
 export const knowsMaxMs = 30_000;
-/** A member that has been silent for this long counts as away. One that is only restarting returns sooner, and is then told. */
+/**
+ * A member that has been silent for this long counts as unreachable. A member that is only restarting returns sooner, and is
+ * then told of its removal.
+ */
 export const awayConfirmMs = 8_000;
 
 const isGone = ({ actions, target }: Work) => !membersOf(actions.configuration()).includes(target);

@@ -18,7 +18,7 @@ function replaceOf(parameters: OperationParameters): Replace {
   return parameters;
 }
 
-/** The same work with the parameters of a join, to reuse its steps for the new member. */
+/** Returns the same work with the parameters of a join, so that the steps of a join can be reused for the new member. */
 function joining(work: Work): Work {
   const { with: target, role } = replaceOf(work.parameters);
   return { ...work, target, parameters: { workflow: 'join', node: target, role } };
@@ -57,7 +57,7 @@ const exchange: Step = {
     if (!membersOf(now()).includes(newMember)) throw failed(`${newMember} is not a learner any more`);
     // The old member may have been elected again meanwhile.
     await handOverFirst(work);
-    // If the first half of the change is committed already, the second half cannot be stopped any more.
+    // If the joint configuration is already committed, the rest of the change can no longer be stopped.
     if (now().votersOutgoing.length === 0) {
       // The new member may have failed since the last check, and must not take the old one's place then.
       await catchUp.run(joining(work));

@@ -19,7 +19,10 @@ import { backupName, failed, isPassing, waitUntil } from './steps/waits.js';
 export const stageMaxMs = 3_600_000;
 /** Time limit for a reachable member that makes no progress with the file. */
 export const stageStallMaxMs = 60_000;
-/** If no reachable member has the file or receives it for this long, its only holder is gone. */
+/**
+ * If for this long no reachable member has the file or is receiving it, the only member that had the file is assumed to be
+ * gone.
+ */
 export const stageNobodyMaxMs = 10_000;
 /** Time limit for committing the entry. Without a quorum, the outcome stays unknown. */
 export const switchMaxMs = 120_000;
@@ -37,7 +40,7 @@ const restored: NoReturn = {
   instead: 'Wait until the operation ends. To go back, restore the backup that the step `back-up` names.',
 };
 
-/** Members that the leader hears, itself among them. */
+/** The members that the leader is in contact with, including itself. */
 function heard({ actions }: Work): readonly string[] {
   return membersOf(actions.configuration()).filter((id) => actions.progress(id)?.active ?? true);
 }
@@ -119,7 +122,7 @@ class StageWatch {
   }
 }
 
-/** A member that neither answers nor is heard is away, and takes a snapshot when it returns. */
+/** A member that neither answers nor is in contact with the leader is not awaited. It receives a snapshot when it returns. */
 function isExpected({ actions }: Work, id: string, answer: RestoreAnswer | null): boolean {
   return answer !== null || (actions.progress(id)?.active ?? true);
 }

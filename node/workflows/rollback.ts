@@ -1,7 +1,7 @@
 /**
- * The way back from a cluster to a standalone controller: one member stays, and the others are removed and told so. Legacy
- * indexes continue above the highest that was ever used. Removing the others cannot be undone: if the operation ends before
- * the step `count-by-legacy`, a cluster of one remains, and the operation may be started again.
+ * Rollback: a cluster becomes a standalone controller again. One member stays, and the others are removed and informed. Legacy
+ * indexes continue above the highest that was ever used. Removing the others cannot be undone: if the operation ends before the
+ * step `count-by-legacy`, a cluster of one remains, and the operation may be started again.
  */
 
 import { formatCount } from '../../messaging/text/words.js';
@@ -42,8 +42,8 @@ const removeOthers: Step = {
     const { leader } = actions.leadership();
     if (leader !== target && leader !== null) await handOver(work, leader, () => target);
     await work.recheck([cluster.quorumHealthy]);
-    // Remove all at once, through a joint configuration. One by one, the last two voters could be the remaining member and
-    // an absent one.
+    // Remove all members at once, through a joint configuration. If they were removed one by one, the last two voters could be
+    // the remaining member and an unreachable one, which have no quorum.
     await changeMembership(
       work,
       others.map((id) => ({ type: 'remove', id })),

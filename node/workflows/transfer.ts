@@ -30,7 +30,7 @@ const targetLeads: Verification = {
     const { actions, target } = work;
     await waitUntil(work, {
       forMs: leadsMaxMs,
-      // The target did not lead when the operation began, and a term has one leader, so this is a newer leadership.
+      // The target was not the leader when the operation began, and each term has one leader, so the target leads a newer term.
       until: () => actions.leadership().leader === target || `${actions.leadership().leader ?? 'nobody'} leads`,
       otherwise: (last) => failed(`${target} does not lead: ${last}`),
     });

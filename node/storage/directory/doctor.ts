@@ -1,9 +1,9 @@
 /**
- * Examines the data directory of a stopped controller, page by page and row by row. For each part it reports the state, the
- * meaning, and the remedy, and it changes no byte. The start-up table tells how the controller would start, because it knows
- * more than storage: see `quorate doctor`.
+ * Examines the data directory of a stopped controller, page by page and row by row, without changing it. For each part, it
+ * reports the state, what that state means, and the remedy. `quorate doctor` adds how the controller would start, which the
+ * start-up table decides.
  *
- * The doctor cannot detect a row of the model that was changed and is still well-formed. Only a comparison of members shows
+ * The doctor cannot detect a row of the model that was changed but is still well-formed. Only a comparison of the members shows
  * that (`quorate verify`).
  */
 import {
@@ -42,7 +42,7 @@ import { contentsOf, type DirectoryContents, pendingReset } from './reset.js';
 
 export interface Examination {
   readonly contents: DirectoryContents;
-  /** Facts of the quick inspection that a start makes. */
+  /** The result of the quick inspection that a controller performs at its start. */
   readonly factsAtStart: DirectoryFacts;
   readonly findings: readonly Finding[];
 }
@@ -53,7 +53,7 @@ const freeWarnMinBytes = 256 << 20;
 /** With less free space than this, writes will soon be refused. */
 const freeFailBytes = 16 << 20;
 
-/** Examines the directory and locks it meanwhile, if it has ever been used. Throws `data-dir-locked` if a process uses it. */
+/** Examines the directory, and holds its lock meanwhile if it has a lock file. Throws `data-dir-locked` if a process uses it. */
 export function examineDirectory(directory: string): Examination {
   // A directory that was never opened has no lock file, and none is created.
   const lock: DirectoryLock | undefined = existsSync(join(directory, lockFileName))
@@ -86,8 +86,8 @@ function examine(directory: string): Examination {
 }
 
 /**
- * The remedy for a member that has lost promises or data: a new member replaces it. A controller without other voters
- * continues from the parts that are intact.
+ * The remedy for a member that has lost promises or data is to replace it. A controller without other voters has to continue
+ * from the parts that are intact.
  */
 function replaceRemedy(
   { directory, model }: DirectoryFacts,
@@ -140,7 +140,7 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
   ];
 }
 
-/** Reports damage that repairs itself, as long as another member with the entries is reachable. */
+/** Reports damage at the end of the log, which the member repairs by itself if it can reach a member that has the entries. */
 function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
   const [first] = droppable;
   const healing =
@@ -341,8 +341,8 @@ function mebibytes(bytes: number): string {
 // ----------------------------------------------------------------------------------------------------- leaving no trace
 
 /**
- * Runs an examination without leaving changes. To read a database with a remaining write-ahead log, SQLite writes the log's
- * index anew into `-shm`. That file holds no data, but a second examination should find every byte unchanged.
+ * Runs an examination and restores the side files afterwards. To read a database that still has a write-ahead log, SQLite
+ * rebuilds the index of that log in `-shm`. That file holds no data, but the doctor promises to leave every byte unchanged.
  */
 function leavingAsItWas<Result>(directory: string, work: () => Result): Result {
   const databases = [raftFileName, modelFileName].map((name) => join(directory, name));

@@ -16,7 +16,7 @@ export interface RaftFacts {
   readonly lastTerm: Term;
   readonly incarnation: number;
   readonly removed: RemovedMark | null;
-  /** The controller serves alone. */
+  /** Whether the controller is standalone. */
   readonly standalone: boolean;
   /** A snapshot whose install was committed and not finished. */
   readonly pendingInstall: StateValue<'install'> | null;
@@ -36,7 +36,7 @@ export interface RaftFacts {
 export interface ModelFacts {
   readonly schema: SchemaAge;
   readonly schemaVersion: number;
-  /** Null if no model has begun here. */
+  /** Null if no model has been initialised in this directory. */
   readonly meta: ModelMeta | null;
   readonly damage: readonly string[];
 }

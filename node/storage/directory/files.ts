@@ -28,7 +28,7 @@ export function syncFile(path: string): void {
   }
 }
 
-/** Syncs the names in a folder: a synced file can still be lost with its name. */
+/** Syncs the entries of a folder. Without this, a crash can lose a new file even if its contents were synced. */
 export function syncFolder(path: string): void {
   syncFile(path);
 }
@@ -71,7 +71,7 @@ export function makeFolder(path: string): string | undefined {
     try {
       syncFolder(dirname(folder));
     } catch (error) {
-      // A parent may allow new entries without allowing to be read.
+      // The parent folder may be writable but not readable.
       if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
     }
   }
@@ -83,8 +83,8 @@ export function sizeOf(path: string): number {
 }
 
 /**
- * Gives files created by root to the owner of the directory. Root may work on the directory of a controller that runs as
- * another user, and the controller could not open root's files.
+ * Transfers the ownership of files that root has created to the owner of the directory. An operator may run a command as root
+ * on the directory of a controller that runs as another user, and the controller could not open root's files.
  */
 export function giveToOwner(directory: string, { uid, gid }: Pick<Stats, 'uid' | 'gid'> = statSync(directory)): void {
   if (process.geteuid?.() !== 0 || uid === 0) return;

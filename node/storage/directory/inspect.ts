@@ -74,7 +74,10 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
   return { directory, exists, locked, raft: thorough ? withDamagedEntries(directory, raft, model) : raft, model };
 }
 
-/** Reads every entry. If the first damaged one may be dropped, none of them counts as damage. */
+/**
+ * Reads every entry. If the log may be truncated at the first damaged entry, the damaged entries are reported as droppable, not
+ * as damage.
+ */
 function withDamagedEntries(directory: string, raft: RaftFacts, { meta }: ModelFacts): RaftFacts {
   const { compactionPoint: point, lastIndex, hardState, identity, schema } = raft;
   if (schema === 'none' || schema === 'newer' || lastIndex === point.index) return raft;
@@ -193,7 +196,7 @@ function readModelFacts(
   }
 }
 
-/** Figures of a directory's model, by which survivors of a lost quorum are compared. */
+/** Statistics of a directory's model, which are used to compare the survivors after a loss of quorum. */
 export function modelFiguresOf(directory: string): Pick<Held, 'entities' | 'lastChangeAt'> {
   return reading(join(directory, modelFileName), (database) => ({
     entities: Object.values(countByKindOf(database)).reduce((sum, count) => sum + count, 0),
@@ -219,7 +222,7 @@ function reading<Result>(path: string, work: (database: Connection) => Result): 
   }
 }
 
-/** Errors that say nothing about the contents of a file, so that it must not be called damaged. */
+/** Errors that come from the machine and not from the contents of a file. They must not be reported as damage. */
 const isOfTheMachine: ReadonlySet<string> = new Set<ErrorCode>([
   'not-writable',
   'permission-denied',
@@ -266,7 +269,8 @@ function inspectOpen<
   const schemaVersion = schemaVersionOf(database);
   const present = tableNames(database);
   if (schemaVersion === 0 && present.size === 0) return blank;
-  // Tables and version are written in one transaction, so a database without a version is blank, as it is when opened.
+  // The tables and the version are written in one transaction, so a database without a version is blank. `openDatabase` assumes
+  // the same.
   if (schemaVersion === 0 || applicationIdOf(database) !== schema.applicationId) {
     return {
       ...blank,
@@ -300,7 +304,7 @@ export function fitOf({ raft, model: { meta } }: DirectoryFacts): Fit {
     const relation = relateTimelines(point.timeline, meta.position.timeline);
     if (relation === 'older' || relation === 'conflict') return 'other-timeline';
   }
-  // The staged snapshot of an unfinished install stands where the log begins.
+  // The staged snapshot of an unfinished install has the position at which the log begins.
   if (meta.position.index < point.index) return 'model-behind-log';
   return meta.position.index > lastIndex ? 'model-ahead-of-log' : 'fits';
 }

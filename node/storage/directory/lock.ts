@@ -26,7 +26,7 @@ export function lockDirectory(directory: string): DirectoryLock {
   let database: Connection | undefined;
   try {
     const made = makeFolder(directory);
-    // A new directory gets the owner of the folder around it.
+    // A new directory gets the same owner as its parent folder.
     if (made !== undefined) giveToOwner(made, statSync(dirname(made)));
     database = new Database(path, { timeout: 0 });
     takeExclusively(database);

@@ -1,18 +1,18 @@
 /**
- * Notices files that were deleted, replaced or mounted over while they are open. The process could go on writing to such a
- * file without any error, and nothing of it would be found at the next start.
+ * Detects files that were deleted, replaced or hidden by a mount while they are open. The process could continue to write to
+ * such a file without any error, but the data would be missing at the next start.
  */
 import { statSync } from 'node:fs';
 
 export class OpenFiles {
   readonly #identities = new Map<string, string | undefined>();
 
-  /** Notes which files these paths lead to now. */
+  /** Records which files these paths currently refer to. */
   opened(...paths: readonly string[]): void {
     for (const path of paths) this.#identities.set(path, identityOf(path));
   }
 
-  /** Describes the first path that no longer leads to its file; null if all do. */
+  /** Describes the first path that no longer refers to its recorded file. Returns null if there is no such path. */
   lost(): string | null {
     for (const [path, identity] of this.#identities) {
       try {

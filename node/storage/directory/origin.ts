@@ -15,16 +15,17 @@ export interface Origin {
 /** Null if the file system does not store the time of creation. */
 export function originOf(path: string): Origin | null {
   const { atime, mtime } = statSync(path);
-  // Without a time of creation, Node returns the time of the last change. Updating that one makes the two comparable.
+  // If the file system has no creation time, Node returns the change time in its place. Updating the change time reveals that
+  // case, because the two times then remain equal.
   utimesSync(path, atime, mtime);
   const { ino, birthtimeNs, ctimeNs } = statSync(path, { bigint: true });
   return birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : { inode: String(ino), bornAt: String(birthtimeNs) };
 }
 
 /**
- * Whether raft.db, which stores `noted` and `mark`, is a copy or was overwritten with one. Changes nothing. The inode proves
- * nothing: some file systems renumber their files at each mount, and others give a deleted file's number to its copy. It is
- * stored for earlier versions.
+ * Whether raft.db is a copy, or was overwritten with one. `noted` and `mark` are the values that raft.db stores. Changes
+ * nothing. The inode is not compared, because some file systems renumber their files at each mount, and others give the number
+ * of a deleted file to its copy. It is stored only for earlier versions.
  */
 export function isCopied(path: string, noted: Origin | undefined, mark: StoredMark | undefined): boolean {
   if (new WriteMark(dirname(path)).showsCopy(mark)) return true;

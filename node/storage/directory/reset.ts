@@ -74,7 +74,7 @@ export type ResetStep = 'folder-made' | 'committed' | 'moved' | 'synced' | 'fini
 export interface ResetOptions {
   /** Keep the old files in a folder of `backups`. */
   readonly keep: boolean;
-  /** Milliseconds since 1970: names the folder. */
+  /** Milliseconds since 1970. Used for the name of the backup folder. */
   readonly now: number;
   /** Called after each step; `moved` is called after each file. */
   readonly onStep?: (step: ResetStep) => void;
@@ -154,13 +154,13 @@ export function finishReset(lock: DirectoryLock, onStep?: (step: ResetStep) => v
 }
 
 const databaseNames = [raftFileName, modelFileName, historyFileName];
-/** The write-ahead logs stay with their databases; without them, the backup would be older. */
+/** The write-ahead logs are moved with their databases, because the backup would otherwise lack the latest transactions. */
 const keptNames = [
   ...databaseNames.flatMap((name) => [name, `${name}-wal`, `${name}-journal`]),
   stagingFolderName,
   restoreFolderName,
 ];
-/** SQLite creates its index anew, and snapshots for followers are deleted at each start anyway. */
+/** SQLite rebuilds the `-shm` files, and snapshots for followers are deleted at each start anyway. */
 const droppedNames = [...databaseNames.map((name) => `${name}-shm`), transferFolderName];
 
 function clear(from: string, to: string | null): void {

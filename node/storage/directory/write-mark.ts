@@ -1,8 +1,8 @@
 /**
- * Detects an older copy that was written over the files of a directory (`cp -a backup/. data/`), which keeps their inodes.
- * Such a copy replaces contents, but does not take back the name of a file. So an empty file carries a counter in its name,
- * and raft.db holds the same counter. The file is renamed only after raft.db has stored the next number: a name with a
- * higher number than raft.db proves that raft.db went back.
+ * Detects an older copy that was written over the files of a directory (`cp -a backup/. data/`), which keeps their inodes. Such
+ * a copy replaces the contents of files, but does not undo a rename. An empty file therefore carries a counter in its name, and
+ * raft.db stores the same counter. The file is renamed only after raft.db has stored the next number, so a higher number in the
+ * name than in raft.db proves that raft.db was replaced by an older version.
  */
 import { closeSync, openSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,10 @@ import { syncFolder } from './files.js';
 /** The mark as raft.db stores it. */
 export interface StoredMark {
   readonly count: number;
-  /** Time of the file's creation, which shows a tool that deleted the newer name. Absent if the file system has no such time. */
+  /**
+   * Creation time of the file. It reveals a copy by a tool that also deleted the newer mark. Absent if the file system has no
+   * creation times.
+   */
   readonly bornAt?: string | undefined;
 }
 
@@ -39,7 +42,7 @@ export class WriteMark {
     return stored?.bornAt !== undefined && stored.bornAt !== this.#bornAt(this.#named);
   }
 
-  /** Leaves exactly one file, and returns the mark to store next. */
+  /** Ensures that exactly one mark file exists, and returns the mark to store next. */
   open(stored: StoredMark | undefined, hasBirthTimes: boolean): StoredMark {
     if (this.#named === undefined) {
       closeSync(openSync(this.#path(0), 'w', 0o600));
@@ -59,7 +62,8 @@ export class WriteMark {
       renameSync(this.#path(this.#named ?? 0), this.#path(count));
       this.#named = count;
     } catch {
-      // A name that lags behind raft.db is never taken for a copy, and the next mark tries again.
+      // A failed rename is harmless: a name that lags behind raft.db never counts as a copy, and the next mark renames the file
+      // again.
     }
   }
 

@@ -78,8 +78,9 @@ export function incarnationAfter(before: number, now: number): number {
 }
 
 /**
- * The stored promises that still hold at a start. If a version without this record ran last, the member's own entry is out
- * of date, and would make an intact disk look like an older copy. Its term and its log then stand in for that entry.
+ * The stored promises that are still valid at a start. If the last process ran a version that does not maintain them, the
+ * member's entry about itself is outdated, and would make an intact disk look like an older copy. That entry is then dropped,
+ * and the member's term and log are used instead.
  */
 export function pastsAtStart(stored: {
   readonly pasts: readonly KnownPast[];
@@ -91,7 +92,7 @@ export function pastsAtStart(stored: {
   return pastsKeptBy === incarnation ? pasts : pasts.filter(({ id }) => id !== identity?.nodeId);
 }
 
-/** A directory belongs to one controller of one cluster, for ever. */
+/** A directory permanently belongs to one controller of one cluster. */
 export function refuseOther(held: Identity | null, given: Identity): void {
   if (held === null) return;
   if (held.clusterName !== given.clusterName || held.clusterId !== given.clusterId) {

@@ -1,6 +1,7 @@
 /**
- * Turns the losses that a directory itself shows into a required log end: damage above the known commit index, and a directory that is a
- * copy, which may be older than the member's last promises. Only other voters can supply the missing entries, so a single voter has none.
+ * Derives a required log end from the two kinds of loss that a directory itself reveals: damage above the known commit index,
+ * and a directory that is a copy, which may be older than the member's last promises. A single voter gets no required log end,
+ * because only other voters could supply the missing entries.
  */
 import type { QuorateError } from '../../../messaging/errors.js';
 import { unknownLogEnd } from '../../raft/index.js';
@@ -10,8 +11,8 @@ import { mayDrop } from './log-rules.js';
 type Stores = Pick<Storage, 'raft' | 'model'>;
 
 /**
- * Drops a damaged entry with all after it, if the leader can send them again, and returns whether it did. A running member
- * passes the error that it `met`; at the start, the tail is searched.
+ * Drops a damaged entry and all later ones if the leader can send them again, and returns whether it did. A running member
+ * passes the error that it encountered as `met`. At a start, the function searches the tail of the log instead.
  */
 export function dropDamagedTail({ raft, model }: Stores, met?: QuorateError): boolean {
   const meta = model.meta();

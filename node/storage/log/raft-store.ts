@@ -1,7 +1,7 @@
 /**
- * raft.db: the log and the promises of this member. Every write is one transaction with one sync (`synchronous=FULL`), and
- * is durable when the call returns. docs/storage.md explains with figures why it runs on the main thread. On a slow disk the
- * member uses `background` instead, which leaves the sync to another thread.
+ * raft.db: the log and the promises of this member. Every write is one transaction with one sync (`synchronous=FULL`), and is
+ * durable when the call returns. docs/performance.md has the measurements that show why it runs on the main thread. On a slow
+ * disk the member uses `background` instead, which leaves the sync to another thread.
  */
 
 import { closeSync, fdatasync, openSync } from 'node:fs';
@@ -37,9 +37,12 @@ export interface RaftStoreOptions {
 }
 
 const damagedListMax = 100;
-/** The log is appended to, and only a follower that lags makes the leader read far back. */
+/** A small cache is enough: the log is mostly appended to, and old entries are read only for a lagging follower. */
 const cacheKibibytes = 2_048;
-/** While the log is written, the write mark advances this often. A copy made within this time of the last write is missed. */
+/**
+ * Interval at which the write mark advances while the log is written. A copy that was made within this time before the last
+ * write is not detected.
+ */
 const markEveryMs = 250;
 
 export type PendingInstall = StateValue<'install'>;
@@ -258,12 +261,12 @@ export class SqliteRaftStore implements RaftStore {
     try {
       this.#write(() => this.#state.put('notes', this.#notes));
     } catch (error) {
-      // A full disk has its own alarm, and the notes hold as long as this process runs.
+      // A full disk raises its own alarm, and the notes remain in memory while this process runs.
       if (!(error instanceof QuorateError && error.code === 'storage-full')) throw error;
     }
   }
 
-  /** Whether a commit is synced, as SQLite itself says. */
+  /** The sync settings that SQLite reports for the connection. */
   settings(): ReturnType<typeof settingsOf> {
     return settingsOf(this.#database);
   }
@@ -335,7 +338,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#write(() => this.#state.put('removed', mark));
   }
 
-  /** Commits an install: from here on the log begins at the snapshot, and the model must follow. */
+  /** Commits an install. From now on the log begins at the snapshot, and the model must be replaced next. */
   commitInstall(commit: InstallCommit): void {
     const { point, identity, entries = [] } = commit;
     const hardState = commit.hardState ?? { ...this.#hardState, commit: Math.max(this.#hardState.commit, point.index) };
@@ -392,7 +395,7 @@ export class SqliteRaftStore implements RaftStore {
     this.#lastIndex = 0;
   }
 
-  /** Commits an exchange of the model alone: the log stays, and the model must follow. */
+  /** Commits a replacement of the model that keeps the log. The model file must be replaced next. */
   commitExchange(pending: PendingInstall): void {
     const { index, term } = pending;
     const held = this.term(index);
@@ -420,7 +423,7 @@ export class SqliteRaftStore implements RaftStore {
     const term = this.term(through);
     if (term === undefined) throw damagedEntry(through, 'it is not there');
     const point = { index: through, term, timeline: target.timeline };
-    // A compaction promises nothing: if it is lost with the power, the log is only longer.
+    // A compaction needs no sync: if a power loss undoes it, the log is merely longer.
     this.#withoutSync(() =>
       this.#write(() => {
         this.#statements.deleteThrough.run(through);
@@ -439,7 +442,7 @@ export class SqliteRaftStore implements RaftStore {
           this.#writePast(undefined);
         });
     } catch {
-      // A lost commit index is learned again; storing it at an orderly end only saves time.
+      // Ignore the failure. The member learns a lost commit index again; storing it at shutdown only saves time.
     }
     if (this.#database.open) closeSync(this.#logFile);
     this.#database.close();
@@ -480,7 +483,8 @@ export class SqliteRaftStore implements RaftStore {
     try {
       await promisify(fdatasync)(this.#logFile);
     } catch (cause) {
-      // Never `storage-full`, which is tried again: after a failed sync, the kernel may have discarded the pages.
+      // Do not report `storage-full`, because the write would be retried. After a failed sync, the kernel may have discarded
+      // the pages.
       throw new QuorateError('disk-failed', `${this.#path} could not be synced: ${String(cause)}.`, { cause });
     }
     if (this.#database.open) mark?.file.follow(mark.stored);
@@ -494,7 +498,7 @@ export class SqliteRaftStore implements RaftStore {
     }
   }
 
-  /** Writes, and advances the write mark in the same transaction if that is due. Its file follows after the sync. */
+  /** Writes, and advances the write mark in the same transaction if it is due. The mark file is renamed after the sync. */
   #writeMarked(work: () => void): void {
     const [mark, at] = [this.#mark, this.#now()];
     if (mark === undefined || Math.abs(at - mark.at) < markEveryMs) return this.#write(work);
@@ -537,7 +541,7 @@ function prepare(database: Connection) {
   };
 }
 
-/** Indexes in (`compacted`, `lastIndex`] whose entry is missing or does not fit its checksum, the first hundred. */
+/** The first hundred indexes in (`compacted`, `lastIndex`] whose entry is missing or does not match its checksum. */
 export function damagedEntriesOf(database: Connection, compacted: Index, lastIndex: Index): readonly Index[] {
   const damaged: Index[] = [];
   let expected = compacted + 1;

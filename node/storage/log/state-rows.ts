@@ -11,7 +11,7 @@ const indexSchema = z.int().min(0);
 const notesSchema = z.object({
   /** A blank controller promised to found the cluster with this id. */
   promisedPlan: z.string().optional(),
-  /** A blank controller has seen this sign of an earlier cluster of its name. */
+  /** The evidence that a blank controller has seen of an earlier cluster with the same name. */
   earlierCluster: z.string().optional(),
   /** The id of the timeline in which the directory was last found to be a copy. */
   copiedIn: z.string().optional(),
@@ -33,7 +33,7 @@ export const stateSchemas = {
   }),
   incarnation: z.int().min(0),
   removed: z.object({ by: z.string(), index: indexSchema, leftBehindBy: timelineSchema.optional() }),
-  /** The end of a log that this member may have acknowledged and does not hold any more. */
+  /** The required log end: the end of a log that this member may have acknowledged, but no longer holds. */
   debt: z.object({ index: indexSchema, term: indexSchema }),
   /** The record of the members' promises: see `KnownPast`. */
   pasts: z.array(
@@ -47,7 +47,10 @@ export const stateSchemas = {
       isSilent: z.literal(true).optional(),
     }),
   ),
-  /** The last incarnation that maintained `pasts`. Version 0.1.0 raises `incarnation` and leaves both alone. */
+  /**
+   * The last incarnation that maintained `pasts`. Version 0.1.0 increases `incarnation`, but updates neither `pasts` nor this
+   * row.
+   */
   pastsKeptBy: z.int().min(0),
   /** Identity of this file: see `origin.ts`. */
   origin: z.object({ inode: z.string(), bornAt: z.string() }),
@@ -58,7 +61,7 @@ export const stateSchemas = {
   damaged: z.object({ sentence: z.string() }),
   /** Set on a standalone controller, which has no log. Absent in a cluster. */
   standalone: z.literal(true),
-  /** An install that is committed here and not finished in the model: the new file, and its position. */
+  /** An install that is committed in raft.db, but whose file has not replaced the model yet. */
   install: z.object({ file: z.string(), index: indexSchema, term: indexSchema }),
 } as const;
 

@@ -27,10 +27,10 @@ import type { InitialState, StandaloneState } from '../types.js';
 
 export const stagingFolderName = 'staging';
 export const initialName = 'initial.db';
-/** A model that continues in another mode. */
+/** The copy of the model that a migration or rollback prepares. */
 export const modeName = 'mode.db';
 /**
- * Path of a restored model, as the note of an install names it. It lies outside the folder `staging`, because receiving a
+ * Path of a restored model, as recorded in the note of an install. It is outside the folder `staging`, because receiving a
  * snapshot may empty that folder.
  */
 export const restoredName = join('..', restoreFolderName, 'restored.db');

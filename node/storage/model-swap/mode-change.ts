@@ -1,9 +1,9 @@
 /**
- * Changes how a model counts its entries: the model of a standalone controller becomes the first snapshot of a cluster, or
- * that of a cluster's only member becomes a standalone controller's. The decisions here are pure. `rewriteCopy` applies them
- * to a copy of the file, which then replaces the model like an install (`install.ts`).
+ * Changes the index type of a model. The model of a standalone controller becomes the first snapshot of a cluster, or the model
+ * of a cluster's only member becomes that of a standalone controller. The decisions in this file are pure functions.
+ * `rewriteCopy` applies them to a copy of the file, which then replaces the model as in an install (`install.ts`).
  *
- * Rows of the journal are kept below the beginning of the new timeline, at row indexes of 0 and less (`node/model/journal.ts`).
+ * The rows of the journal are kept, and moved to indexes of 0 and below, before the new timeline (`node/model/journal.ts`).
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { expiredRows } from '../../model/journal.js';
@@ -47,7 +47,10 @@ export function metaAfter(before: ModelMeta, change: ModeChange): ModelMeta {
   return before.writesPausedBy === undefined ? begun : { ...begun, writesPausedBy: before.writesPausedBy };
 }
 
-/** The first log of a cluster that begins with this model. Index and term make every joining member take a snapshot first. */
+/**
+ * The initial log of a cluster that begins with this model. It starts after the snapshot, so every joining member must install
+ * a snapshot first.
+ */
 export function logAfter({ index, term, timeline }: ModeChange): {
   readonly point: CompactionPoint;
   readonly hardState: HardState;
@@ -64,7 +67,7 @@ export function rewriteCopy(path: string, change: ModeChange, nodeId: string): v
     copy.transaction(() => {
       const after = metaAfter(before, change);
       copy.prepare('UPDATE meta SET body = ?').run(JSON.stringify(after));
-      // Move the rows downward in their order, so that none meets an index still in use.
+      // Shift the rows down in index order, so that no row is moved to an index that is still in use.
       copy.prepare('UPDATE journal SET idx = idx - ?').run(before.position.index);
       copy.prepare('DELETE FROM journal WHERE idx <= ?').run(expiredRows(after));
       copy.prepare("DELETE FROM records WHERE bucket = 'member' AND key <> ?").run(nodeId);

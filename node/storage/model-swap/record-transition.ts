@@ -1,4 +1,4 @@
-/** Writes the record by which routers continue on a new timeline (`node/model/transition.ts`) into a model that is being made. */
+/** Writes the transition record (`node/model/transition.ts`) into a new model. Routers use it to continue on the new timeline. */
 import type { TransitionRecord } from '../../model/store.js';
 import { transitionKey } from '../../model/transition.js';
 import type { Connection } from '../database.js';

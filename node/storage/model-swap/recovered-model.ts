@@ -21,7 +21,7 @@ export interface RecoverRequest {
   readonly timeline: Timeline;
   /** Other controllers to leave behind, besides the members known from model and log. */
   readonly leftBehind: readonly NodeId[];
-  /** The operator knows that this controller was removed, and continues with it because no other survivor holds more. */
+  /** The operator has confirmed the recovery although this controller was removed, because it holds the newest data. */
   readonly fromRemoved?: boolean;
   /** Milliseconds since 1970. */
   readonly now: number;
@@ -29,7 +29,7 @@ export interface RecoverRequest {
   readonly record?: (begun: Begun) => Operation;
   /** The file staged for a restore. If the log contains a restore that was not carried out yet, it is done now. */
   readonly stagedRestore?: ChunkSource | null;
-  /** Called after each step: for the log. */
+  /** Called after each step, so that the caller can log it. */
   readonly onStep?: (step: RecoverStep) => void;
 }
 
@@ -47,7 +47,7 @@ export type RecoverStep = (typeof recoverSteps)[number];
 
 export interface Recovered {
   readonly meta: ModelMeta;
-  /** Index of the last entry in the old log; of the model if the log was empty. */
+  /** Index of the last entry in the old log, or the index of the model if the log was empty. */
   readonly lastIndex: Index;
   /** Entries that were kept although they were not known to be committed. */
   readonly uncommittedKept: number;
@@ -55,9 +55,9 @@ export interface Recovered {
   readonly backup: string;
 }
 
-/** The copy of the model to which all entries are applied, and the functions for that. */
+/** The copy of the model to which the entries are applied, and the operations that this needs. */
 export interface RecoveryCopy {
-  /** The store, which is another object after a restore. */
+  /** Returns the store of the copy. A restore replaces that object. */
   model(): ModelStore;
   readonly raft: RaftStore;
   /** Carries out a restore from the log; returns false if its file is missing. */
@@ -120,8 +120,8 @@ export async function recoverCopy(
 }
 
 /**
- * The new log: empty, in a term in which only this member has led. The records of promises end with the old log, because
- * they may name generations that the new one hands out again.
+ * The state of the new log: it is empty, and in a term in which only this member has been the leader. The records of promises
+ * are discarded with the old log, because they may refer to generations that the new log assigns again.
  */
 export function logAfterRecovery({ position, term }: ModelMeta): {
   readonly point: CompactionPoint;
@@ -155,8 +155,9 @@ async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
 }
 
 /**
- * Applies entries up to the next restore, or a restore that comes first. If its file is missing, the entries after it belong
- * to a model that this directory never had: the function returns none, and the model stays as it was before the restore.
+ * Applies the entries up to the next restore, or only the restore if it is the first entry. If the file of that restore is
+ * missing, the later entries belong to a model that this directory never had. The function then returns no entries, and the
+ * model stays as it was before the restore.
  */
 function applySome(copy: RecoveryCopy, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findIndex((entry) => restoreIn(entry) !== undefined);
@@ -179,7 +180,7 @@ function namedIn(entries: readonly Entry[]): readonly NodeId[] {
   return entries.flatMap((entry) => (entry.type === 'configuration' ? entry.change.changes.map(({ id }) => id) : []));
 }
 
-/** The position after everything in model and log, in a term in which nobody has voted. */
+/** A position after everything in the model and the log, in a term in which no member has voted. */
 function beginningOf(model: ModelStore, raft: RaftStore): { readonly index: Index; readonly term: Term } {
   const meta = model.meta();
   const lastIndex = Math.max(raft.lastIndex(), meta?.position.index ?? 0);

@@ -23,7 +23,7 @@ export interface RestoredModel {
   readonly meta: ModelMeta;
   /** Records in the form of their table rows. */
   readonly records: readonly RecordRow[];
-  /** The model that the new one replaces in a running cluster. It does not change meanwhile. */
+  /** In a running cluster, the model that the new one replaces. It does not change while the new model is being made. */
   readonly replaces?: { readonly path: string; readonly meta: ModelMeta };
 }
 
@@ -67,10 +67,10 @@ function copy(source: string, target: string): void {
 
 function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
   const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
-  // An older schema is brought up to date by the opening.
+  // Opening the database migrates an older schema.
   const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
   try {
-    // An unfinished file may be lost in a crash, and the finished one is synced whole.
+    // No journal is needed: an unfinished file is discarded after a crash, and the finished file is synced as a whole.
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');

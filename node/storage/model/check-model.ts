@@ -6,7 +6,7 @@ import { entitySchema } from '../../../messaging/schemas/model.js';
 import { countsInWords } from '../../../messaging/text/words.js';
 import { openReadOnly, tableNames } from '../database.js';
 
-/** Rows that are named one by one. */
+/** Maximum number of faulty rows that are reported individually. */
 const namedMax = 5;
 
 /** Returns one sentence for each fault. Uses a connection of its own, so a controller may go on writing. */

@@ -30,7 +30,7 @@ export function hashContents(database: Connection): string {
     for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) rows.add(row);
     rows.flush();
   }
-  // A file without values in this later column has the same checksum in every version.
+  // Hash this later column only where it has values, so that a file without them has the same checksum in every version.
   if (hasColumn(database, 'journal', 'part_of')) {
     const parts = database.prepare<[], unknown[]>(
       'SELECT idx, part_of FROM journal WHERE part_of IS NOT NULL ORDER BY idx',

@@ -44,13 +44,16 @@ function untilAbandoned(model: HashedModel): HashedModel {
   };
 }
 
-/** Lets writes go first when processors are short. Only Linux sets the priority of a single thread. */
+/**
+ * Lowers the priority of this thread, so that writes come first when CPU time is scarce. Only Linux has priorities for single
+ * threads.
+ */
 function giveWay(): void {
   if (process.platform !== 'linux') return;
   try {
     setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   } catch {
-    // A sandbox may forbid the call; the hash is needed all the same.
+    // A sandbox may forbid the call. Hashing then continues at normal priority.
   }
 }
 

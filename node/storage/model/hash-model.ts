@@ -18,7 +18,10 @@ export interface ModelHash extends ModelHashes {
 
 /** A thread that is ready to hash; call `begin` or `abandon` soon. */
 export interface PreparedHash {
-  /** Fixes the present state of the model for hashing. False if that took too long; then there is no hash. */
+  /**
+   * Makes the thread hash the current state of the model. Returns false if the thread did not confirm in time; there is then no
+   * hash.
+   */
   begin(): boolean;
   abandon(): void;
   /** Rejects with `timeout` if hashing was not begun. */
@@ -59,7 +62,7 @@ export function prepareInThread(modelPath: string, signal: AbortSignal): Promise
         if (message.type === 'ready') resolve({ begin: () => !signal.aborted && begin(shared), abandon, result });
       });
       worker.once('error', fail);
-      // After a message this changes nothing.
+      // This has no effect if the thread has already sent its result.
       worker.once('exit', (code) => fail(new QuorateError('internal', `the hashing thread ended with code ${code}`)));
     });
     void result.catch(reject).then(() => signal.removeEventListener('abort', abandon));

@@ -30,7 +30,7 @@ import { RequestIndex } from './request-index.js';
 
 const modelOptions = { synchronous: 'NORMAL' } as const;
 
-/** Rows gathered in one transaction of SQLite, unless `commit` ends it earlier. */
+/** Maximum number of rows in one SQLite transaction. `commit` can end the transaction earlier. */
 const gatheredRowsMax = 2_000;
 
 interface JournalColumns {
@@ -67,16 +67,16 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #isMetaUnwritten = false;
   #counts: Map<string, number>;
   #requests = new RequestIndex([]);
-  /** Kinds whose entities have ever had references. For others, the table of references need not be searched. */
+  /** Kinds whose entities have ever had references. For all other kinds, the table of references is not searched. */
   #referring: Set<string>;
   /** JSON of the entity written last, which the journal stores too. */
   #lastEntity: Entity | undefined;
   #lastBody = '';
   /** Whether each commit is synced. */
   #syncCommits = false;
-  /** Whether the work of a transaction is running. */
+  /** Whether the callback of `transaction` is running. */
   #working = false;
-  /** Rows of the journal that the open transaction of SQLite has gathered. */
+  /** Number of journal rows in the open SQLite transaction. */
   #gathered = 0;
   /** Size of the page cache on the open connection; 0 until it is set. */
   #cacheKibibytes = 0;
@@ -125,7 +125,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   replace(entity: Entity, references: readonly EntityReference[]): void {
     const { kind, id, name } = entity;
     const body = this.#bodyOf(entity);
-    // Most changes keep the name, so that no index must be updated.
+    // Most changes keep the name. Updating only the body then leaves the indexes untouched.
     const kept = this.#statements.replaceBody.run(body, kind, id, name).changes;
     if (kept === 0 && this.#statements.replace.run(name, body, kind, id).changes === 0) {
       throw new Error(`there is no ${kind} ${id} to replace`);
@@ -247,7 +247,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     );
   }
 
-  /** All of them, as they lie in their table. */
+  /** All records, as the rows of their table. */
   recordRows(): readonly RecordRow[] {
     return this.#read(() => this.#statements.recordRows.all());
   }
@@ -255,9 +255,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
   // ----------------------------------------------------------------------------------------------------- transactions
 
   /**
-   * One transaction of SQLite gathers many batches, so that pages changed by several of them are written once. A crash loses
-   * the gathered changes, and the log brings them again. Work that fails loses them too: that is rare, and a savepoint for
-   * each batch would copy every page that the batch touches.
+   * One SQLite transaction collects many batches, so that a page that several batches change is written only once. A crash
+   * loses the uncommitted batches, and they are applied again from the log. If `work` throws, they are lost too. That is rare,
+   * and a savepoint for each batch would copy every page that the batch touches.
    */
   transaction<Result>(work: () => Result): Result {
     if (this.#working) throw new Error('transactions of the model are not nested');
@@ -278,8 +278,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
   }
 
   /**
-   * Commits the gathered changes. Throws `storage-full` or another storage error; if SQLite has rolled them back, the
-   * position falls back too.
+   * Commits the collected changes. Throws `storage-full` or another storage error. If SQLite has rolled the changes back, the
+   * position of the model is rolled back too.
    */
   commit(): void {
     this.#gathered = 0;
@@ -290,7 +290,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
       this.#statements.commit.run();
       this.#sizeCache();
     } catch (error) {
-      // Without a log, the changes would not be repeated in order, and their callers were told of the failure.
+      // A standalone controller has no log to replay, and reports the failure to the callers, so the changes must be discarded.
       if (this.#syncCommits) this.#rollBack();
       if (!this.#database.inTransaction) this.#reload();
       throw this.#failure(error);
@@ -322,7 +322,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     translate(path, () => this.#database.prepare('VACUUM INTO ?').run(path));
   }
 
-  /** Whether a commit is synced, as SQLite itself says. */
+  /** The sync settings that SQLite reports for the connection. */
   settings(): ReturnType<typeof settingsOf> {
     return settingsOf(this.#database);
   }
@@ -348,7 +348,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     try {
       if (this.#database.open) this.commit();
     } catch {
-      // The log brings changes again that could not be written.
+      // Changes that could not be written are applied again from the log.
     }
     this.#database.close();
   }
@@ -437,7 +437,7 @@ function upTo<Row>(bytesMax: number, rows: Iterable<Row>, bytesOf: (row: Row) =>
   return taken;
 }
 
-/** Reads the model on a separate connection, as it stands in that connection's transaction. */
+/** Reads the model through a separate connection, as of that connection's transaction. */
 export function readerOf(database: Connection): HashedModel {
   const statements = prepare(database);
   return {

@@ -1,14 +1,15 @@
 /**
- * Finds the row of the journal that may hold a request id. Request ids come in random order, so an index on disk would cost
- * as much as the rest of a write, and a Map of 100,000 strings keeps the garbage collector busy. This hash table holds only
- * numbers. The table names candidates, and the caller reads their rows, so a single row that is pruned need not be removed.
+ * Finds the journal row that may hold a request id. Request ids arrive in random order, so an index on disk would cost as much
+ * as the rest of a write, and a Map of 100,000 strings would burden the garbage collector. This hash table therefore holds only
+ * numbers. It returns candidates, which the caller verifies by reading their rows, so a pruned row need not be removed from the
+ * table.
  */
 import { randomInt } from 'node:crypto';
 import type { Index } from '../../raft/types.js';
 
 /** Ids in one table. A journal usually has fewer rows (`journalIndexesMax`), so a search looks into two tables at most. */
 export const tableIdsMax = 2 ** 17;
-/** A table stays half empty, so that a search ends soon. */
+/** Each table stays at least half empty, which keeps searches short. */
 const slots = 2 * tableIdsMax;
 
 /** Open addressing. A slot is two numbers: the hash of an id, or 0 if the slot is free, and the index of its row. */
@@ -60,7 +61,7 @@ export class RequestIndex {
     this.#tables[0]?.add(this.#hashOf(requestId), index);
   }
 
-  /** Frees the tables of rows that were pruned. */
+  /** Frees the tables whose rows have all been pruned. */
   forgetThrough(index: Index): void {
     this.#tables = this.#tables.filter(({ indexMax }) => indexMax > index);
   }

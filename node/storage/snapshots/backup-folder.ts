@@ -1,7 +1,7 @@
 /**
- * A folder for backups that an operator has named. It may be a network mount whose server is gone, where every call blocks for
- * ever. So a child process makes all calls, and is killed when it makes no progress. A thread would not do: it cannot be ended
- * in a system call, and the controller could then not exit.
+ * Gives access to a backup folder that an operator has configured. The folder may be a network mount whose server is gone, in
+ * which case every call blocks forever. A child process therefore makes all calls, and is killed if it makes no progress. A
+ * thread would not work: it cannot be terminated during a system call, so the controller could not exit.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -12,12 +12,18 @@ type Job = keyof FolderJobs;
 type Given<J extends Job> = Parameters<FolderJobs[J]> extends [string, ...infer Rest] ? Rest : never;
 type Result<J extends Job> = Awaited<ReturnType<FolderJobs[J]>>;
 
-/** Time without progress after which the folder counts as hanging, plus as much again for each `bytesPerPatience`. */
+/**
+ * Time without progress after which the folder counts as hanging. It is extended by the same time for each `bytesPerPatience`
+ * of data.
+ */
 const defaultPatienceMs = 5_000;
 const bytesPerPatience = 4 << 20;
-/** The start of the process does not depend on the folder, and may be slow on a busy machine. */
+/**
+ * Factor for the time limit while the process starts. The start does not depend on the folder, but may be slow on a busy
+ * machine.
+ */
 const startPatience = 12;
-/** Patience is counted in ticks, so that time in which the controller itself was paused hardly counts. */
+/** The time limit is counted in timer ticks, so that a pause of the controller itself barely counts against it. */
 const ticksPerPatience = 10;
 const idleMaxMs = 10_000;
 
@@ -27,7 +33,7 @@ export class BackupFolder {
   readonly #turns = new StorageWorker();
   #child: ChildProcess | undefined;
   #idle: NodeJS.Timeout | undefined;
-  /** The process that hung last. While the kernel has not let it end, no other one is started. */
+  /** The last process that hung. No other process is started until the kernel has terminated it. */
   #hung: { readonly child: ChildProcess; readonly atMs: number } | undefined;
 
   constructor(directory: string, patienceMs = defaultPatienceMs) {
@@ -50,7 +56,7 @@ export class BackupFolder {
 
   async #run(request: readonly unknown[]): Promise<unknown> {
     const hung = this.#hung;
-    // Jobs that waited behind the one that hung fail at once.
+    // Jobs that were queued behind the hanging job fail immediately.
     if (hung !== undefined && (hung.child.signalCode === null || performance.now() - hung.atMs < this.#patienceMs))
       throw this.#hangs();
     this.#hung = undefined;

@@ -29,7 +29,7 @@ export async function listSnapshots(folder: string, onEach?: () => void): Promis
     // A schedule may have deleted an old backup since the folder was read.
     if (read.manifest !== null || existsSync(path)) found.push({ path, name, sizeBytes, ...read });
     onEach?.();
-    // Each takes about a millisecond.
+    // Yield to the event loop, because reading each manifest takes about a millisecond.
     await nextTurn();
   }
   return found.sort((one, other) => (other.manifest?.createdAt ?? 0) - (one.manifest?.createdAt ?? 0));

@@ -9,7 +9,7 @@ import { differenceBytesMax, differenceEntitiesMax } from '../../model/transitio
 import { openReadOnly, translate } from '../database.js';
 import type { KindDifference } from '../types.js';
 
-/** Each gives kind, name and body of the entities concerned. */
+/** Each query returns the kind, name and body of the affected entities. */
 const queries = {
   added: `SELECT kind, name, body FROM file.entities AS theirs
     WHERE NOT EXISTS (SELECT 1 FROM main.entities AS ours WHERE ours.kind = theirs.kind AND ours.id = theirs.id)`,
@@ -48,7 +48,7 @@ export function differenceTo(modelPath: string, path: string): readonly EntityDi
   }
 }
 
-/** Names of each kind for each of the queries: an answer has to fit into one message. */
+/** Maximum number of names for each kind and query, so that the answer fits into one message. */
 const namesMax = 100;
 
 /** Differences by kind, in order; kinds without a difference are left out. */

@@ -18,7 +18,7 @@ const progress = (bytes = 0): void => send({ type: 'progress', bytes });
 const copyBytes = 1 << 20;
 
 export const folderJobs = {
-  /** The file system of the folder and its names; null if the folder is missing and may not be created. */
+  /** Returns the file system of the folder and the names in it. Null if the folder is missing and `mayCreate` is false. */
   look(folder: string, mayCreate: boolean): { readonly device: number; readonly names: readonly string[] } | null {
     if (mayCreate) makeDirectory(folder);
     const found = statSync(folder, { throwIfNoEntry: false });

@@ -113,7 +113,7 @@ export function inspectSnapshot(path: string): SnapshotFile {
   } catch (error) {
     if (error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema'))
       throw error;
-    // These say nothing about the file, which must not be discarded as damaged.
+    // These errors come from the machine, so the file must not be discarded as damaged.
     if (['too-many-files', 'out-of-memory'].includes(toQuorateError(error).code)) throw error;
     throw invalid(path, error instanceof Error ? error.message : String(error), error);
   }

@@ -19,7 +19,7 @@ export interface ShelfOptions {
   readonly now: () => number;
 }
 
-/** Snapshots for followers that are kept: one may still be in transfer while the next is written. */
+/** Number of snapshots that are kept for followers. One may still be in transfer while the next is written. */
 const transfersKept = 2;
 
 export class SnapshotShelf {
@@ -35,7 +35,10 @@ export class SnapshotShelf {
   /** Snapshots written since this directory was opened. */
   written = 0;
 
-  /** `lostModel` returns a function that copies the model if its path no longer leads to it, so that the worker cannot. */
+  /**
+   * If the model file was deleted or replaced, the worker cannot open it. `lostModel` then returns a function that copies the
+   * model through the open connection.
+   */
   constructor(
     options: ShelfOptions,
     worker: StorageWorker,

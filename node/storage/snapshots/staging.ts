@@ -20,7 +20,7 @@ import { emptyFolder, isNoRoom, sizeOf, syncFile, syncFolder } from '../director
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 
 export const incomingName = 'incoming.db';
-/** Free space for the log that receiving a snapshot must leave. */
+/** Free space that must remain for the log after a snapshot has been received. */
 const roomLeftBytes = 1 << 20;
 const metaName = 'incoming.json';
 const metaSchema = z.object({ sizeBytes: z.int().min(1), sha256: z.string() });
@@ -128,7 +128,7 @@ class FileStaging implements Staging {
     }
   }
 
-  /** Removes the path from the error: the sender does not know it, and the file is deleted. */
+  /** Removes the path from the error, because it means nothing to the sender, and the file is deleted anyway. */
   #asWhatCame(error: unknown): unknown {
     if (!(error instanceof QuorateError) || !isErrorCode(error.code) || !error.message.includes(this.#path))
       return error;

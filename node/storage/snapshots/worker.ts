@@ -65,7 +65,7 @@ export class StorageWorker {
     return this.inTurn(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
   }
 
-  /** Runs work with its own thread in turn with the jobs, and never beside them. */
+  /** Queues work that uses its own thread with the jobs, so that it never runs at the same time as a job. */
   inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#waiting >= jobsMax)
       return Promise.reject(
@@ -90,7 +90,7 @@ export class StorageWorker {
   }
 }
 
-/** The thread that finished a job last. It does not keep the process alive. */
+/** The idle thread that ran the last job. It does not keep the process alive. */
 let spare: { readonly thread: Worker; readonly timer: NodeJS.Timeout } | undefined;
 
 function takeSpare(): Worker | undefined {

@@ -1,4 +1,4 @@
-/** Checks before routers give up their model for this cluster's. */
+/** Checks that run before routers discard their model and follow this cluster. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatCount, listed, plural } from '../../../messaging/text/words.js';
 import { type Check, fail, ok, warn } from './check.js';

@@ -22,7 +22,7 @@ export const diskFreeMinBytes = 256 * 1024 * 1024;
 
 type Answered = Extract<Probe, { type: 'answered' }>;
 
-/** A check of the candidate's answers. Without an answer the check fails. */
+/** Defines a check of the candidate's answers to the probe. The check fails if the candidate did not answer. */
 function ofCandidate(
   check: Omit<Check, 'answer' | 'ofCandidate'> & {
     readonly judge: (candidate: Answered, facts: Facts, subject: Subject) => Answer;

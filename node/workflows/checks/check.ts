@@ -7,7 +7,7 @@ export interface Check {
   /** Stable name, which scripts and documentation use. */
   readonly name: string;
 
-  /** The remedy, unless the answer brings a better one. */
+  /** The default remedy. A finding can supply a more specific one. */
   readonly remedy: string;
   /** Whether the check is about the new member, and not the target of the workflow. */
   readonly ofCandidate?: true;

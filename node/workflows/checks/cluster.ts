@@ -79,7 +79,7 @@ export const oneTimeline: Check = {
   remedy:
     'Remove the member whose timeline differs, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   answer: (facts, { target, parameters }) => {
-    // Removing the member with another timeline is the remedy, so leave it out.
+    // Ignore the member that is leaving, because its removal is the remedy for a different timeline.
     const leaving = parameters.workflow === 'remove' || parameters.workflow === 'replace' ? target : undefined;
     const members = heardNow(facts).filter(
       ({ status }) =>

@@ -126,7 +126,7 @@ export const leaderTransferable: Check = {
   },
 };
 
-/** A committed entry is held by a quorum that may include this member. Checks that a quorum holds it without this one, too. */
+/** Checks that every committed entry is still held by a quorum when this member is gone. */
 export const newestStateKept: Check = {
   name: 'newest-state-kept',
   remedy: 'Wait until the other voters have caught up: `quorate members`.',

@@ -1,10 +1,10 @@
-/** Checks before a standalone controller becomes the first member of a cluster, and before the way back. */
+/** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
 import { plural } from '../../../messaging/text/words.js';
 import { type Facts, type ModeFacts, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
 
-/** The new copy of the model and the backup, besides the present model. */
+/** Room is needed for the new copy of the model and for the backup, in addition to the current model. */
 const copiesOfModel = 2;
 const roomMinBytes = 64 << 20;
 /** Message size that members need from NATS: see `candidate-max-payload`. */
@@ -54,8 +54,8 @@ export const diskSpace: Check = {
 };
 
 /**
- * A standalone controller has no members to compare its clock with, only earlier timestamps and other controllers that it
- * hears.
+ * A standalone controller has no members to compare its clock with. It uses earlier timestamps, and any other controllers that
+ * it hears.
  */
 export const clockRight: Check = {
   name: 'clock',
@@ -79,7 +79,7 @@ export const clusterIdFree: Check = {
   remedy:
     'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`. Then you can join them.',
   answer: ({ heard, clusterId, cluster, leader, mode }) => {
-    // Leave out members of the cluster that this controller is to begin: nobody should make them blank.
+    // Ignore members of the cluster that this controller is about to begin, so that the remedy does not advise resetting them.
     const isFellow = (id: string): boolean => mode?.standalone === false && id === clusterId;
     const others = heard.filter(
       ({ status, ageMs }) =>

@@ -6,7 +6,7 @@ import { votersOf } from '../../raft/index.js';
 import type { Facts, KindDifference, RestoreAnswer, RestoreFacts } from '../facts.js';
 import { bytes, type Check, fail, ok, warn } from './check.js';
 
-/** The copy that becomes the model, and the present model, besides the file. */
+/** Room is needed for the file itself, and for the copy of it that becomes the model. */
 const copiesOfFile = 2;
 const roomMinBytes = 64 << 20;
 const restoreGate: FeatureGate = 'model-restore';

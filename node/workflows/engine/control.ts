@@ -1,6 +1,7 @@
 /**
- * Decides whether an operator may cancel an operation, or resume a failed one. Pure: it turns the present record into the
- * new one. The caller writes the new record by compare-and-set, so that the log decides between it and the next step.
+ * Decides whether an operator may cancel an operation, or resume a failed one. Pure: it turns the present record into the new
+ * one. The caller writes the new record by compare-and-set, so that the log decides whether the request or the next step comes
+ * first.
  */
 
 import { QuorateError } from '../../../messaging/errors.js';
@@ -16,7 +17,7 @@ export interface Requester {
 
 export type CancelVerdict =
   | { readonly type: 'cancel'; readonly operation: Operation }
-  /** The operation is being undone already, or was; a repeated request gets this. */
+  /** The operation is already being undone, or has been undone. A repeated request gets this verdict. */
   | { readonly type: 'nothing-to-do' }
   | { readonly type: 'refused'; readonly error: QuorateError };
 
@@ -69,7 +70,7 @@ export function judgeCancel(
  */
 export type ResumeVerdict =
   | { readonly type: 'anew' | 'forward' | 'back' }
-  /** The operation runs, or the request was carried out already. */
+  /** The operation is running, or the request has already been carried out. */
   | { readonly type: 'nothing-to-do' }
   | { readonly type: 'refused'; readonly error: QuorateError };
 
@@ -111,7 +112,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
 /** Bound on resumptions, because each is kept in the record. */
 export const resumptionsMax = 20;
 
-/** The record of the resumed operation; for `anew` with the present findings of the checks. */
+/** The record of the resumed operation. For `anew`, it contains the current findings of the checks. */
 export function resumed(
   operation: Operation,
   type: 'anew' | 'forward' | 'back',

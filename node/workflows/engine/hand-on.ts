@@ -9,7 +9,7 @@ import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Actions } from '../actions.js';
 import type { Workflow } from '../definition.js';
 
-/** Interval of looks for a voter that knows the workflow, and time limit for a transfer of leadership. */
+/** Interval between searches for a voter that knows the workflow, and the time limit for a leadership transfer. */
 const lookEveryMs = 1_000;
 /** A voter that was not heard for longer may be gone. */
 const heardWithinMs = 5_000;
@@ -26,8 +26,9 @@ export interface Voter {
 }
 
 /**
- * The voter most likely to know the workflow: the last runner, unless its version is now older than this one's, or else the
- * newest of the newer voters. So leadership never returns to its previous holder. Pure.
+ * Chooses the voter that is most likely to know the workflow. That is the last runner, unless its version is now older than
+ * this controller's. Otherwise it is the voter with the newest version, if that is newer than this controller's. With these
+ * rules, leadership never moves back and forth. Pure.
  */
 export function likeliestToKnow(
   operation: Pick<Operation, 'runner'>,

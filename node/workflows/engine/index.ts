@@ -31,7 +31,7 @@ export type ResumePlan = ApiResult<'operation.plan-resume'>;
 
 const resumeGate: FeatureGate = 'operation-resume';
 
-/** Pause before an operation is driven again that stopped early while this controller still leads. */
+/** Delay before an operation is run again if its run stopped early, although this controller is still the leader. */
 const resumePauseMs = 100;
 
 export class OperationEngine {
@@ -58,7 +58,8 @@ export class OperationEngine {
   /**
    * Resolves to the record once it is replicated; the operation then runs by itself. `id` is the request id, so that a retry
    * finds the operation that the first request began.
-   * @throws QuorateError `check-failed` with the findings, `operation-running`, or what kept the record from being written
+   * @throws QuorateError `check-failed` with the findings, `operation-running`, or the error that prevented the record from
+   * being written
    */
   async start(given: WorkflowParameters, by: Requester & { readonly id: string }): Promise<Operation> {
     const known = this.actions.operationRecord(by.id);
@@ -208,7 +209,8 @@ export class OperationEngine {
     const { parameters } = operation;
     if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
     const facts = await this.actions.gather(parameters);
-    // Steps that are done would fail the workflow's own checks, so a partial resume only checks that the cluster can decide.
+    // Completed steps would make the workflow's own checks fail, so a partial resume runs only the checks of the cluster as a
+    // whole.
     const plan = planFrom(parameters, facts, how === 'anew' ? undefined : generalChecks);
     return { ...plan, how, steps: how === 'anew' ? plan.steps : leftOf(operation) };
   }
@@ -231,8 +233,8 @@ export class OperationEngine {
   }
 
   /**
-   * The gate ensures that all members understand a resumed operation, so that only one can be under way. A standalone
-   * controller needs no gate.
+   * Resuming needs a feature gate, because every member must know that a resumed operation is running again. Otherwise two
+   * operations could run at once. A standalone controller needs no gate.
    */
   private checkGate(): void {
     const isAlone = this.actions.position().indexType === 'legacy';

@@ -27,7 +27,7 @@ class Cancelled extends Error {
   override readonly name = 'Cancelled';
 }
 
-/** Pause before writing a record again that the busy cluster has refused, for as long as this controller leads. */
+/** Delay before retrying a record that the busy cluster has refused. Retries continue as long as this controller is the leader. */
 export const putRetryMs = 100;
 
 export class Run {
@@ -37,7 +37,7 @@ export class Run {
   private operation: Operation;
   private revision: number;
   private writtenAt = Number.NEGATIVE_INFINITY;
-  /** `updatedAt` of records with an unknown outcome since the last successful write. */
+  /** The `updatedAt` values of all writes with an unknown outcome since the last successful write. */
   private readonly unsure = new Set<number>();
   /** The last `updatedAt`; each value is used once. */
   private stampedAt: number;
@@ -103,8 +103,8 @@ export class Run {
   private async perform(part: Part, one: Step | Verification, cancellable: boolean): Promise<void> {
     const before = stepOf(this.operation, part, one.name);
     if (before === undefined || before.state === 'done') return;
-    // A cancellation accepted before this step begins is carried out. The log decides the order: of two records that follow
-    // the same one, it accepts only the first, either this step's or the cancellation's.
+    // A cancellation that is accepted before this step begins takes effect. The log decides the order: the step and the
+    // cancellation both write a successor of the same record, and only the first of them is accepted.
     this.cancellable = before.state === 'pending' || cancellable;
     this.checkpoint();
     this.cancellable = cancellable;
@@ -128,7 +128,7 @@ export class Run {
     }
   }
 
-  /** Undoes the steps, the last one first. Each step checks itself whether there is anything to undo. */
+  /** Undoes the steps in reverse order. Each step checks for itself whether there is anything to undo. */
   private async back(): Promise<void> {
     this.cancellable = false;
     try {
@@ -169,7 +169,7 @@ export class Run {
     if (this.actions.operationRecord(this.id)?.operation.cancellation !== undefined) throw new OwnershipLost();
   }
 
-  /** An action that fails because leadership is lost is no failure of the step. */
+  /** An action that fails because leadership was lost does not count as a failure of the step. */
   private async guard<Result>(work: Promise<Result>): Promise<Result> {
     try {
       return await work;
@@ -206,9 +206,9 @@ export class Run {
   }
 
   /**
-   * Returns whether the record was written; false if it was refused for the moment, or the outcome is unknown. The revision
-   * keeps this run from overwriting another run's record. A record of our own with an unknown outcome is recognised by its
-   * time.
+   * Returns whether the record was written. False if it was refused temporarily, or if the outcome is unknown. The revision
+   * prevents this run from overwriting the record of another run. An earlier write of this run whose outcome was unknown is
+   * recognised by its timestamp.
    */
   private async attempt(next: Operation): Promise<boolean> {
     if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();

@@ -41,7 +41,7 @@ export async function handOver(work: Work, from: string, to: () => string | null
   throw failed(`leadership stayed with ${from}: ${last} in ${transferAttemptsMax} attempts`);
 }
 
-/** The voter with most of the log, among those that are heard and have room on their disks. */
+/** The voter with the longest log, among those that are reachable and have free disk space. */
 export function successorOf(work: Work, except: string): string | null {
   const { actions } = work;
   const voters = votersOf(actions.configuration()).filter((id) => id !== except);

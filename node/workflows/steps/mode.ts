@@ -1,8 +1,8 @@
 /**
- * Steps shared by a migration and the way back: the same model continues on a new timeline, with another way of counting
- * indexes. Writes are paused only around the change itself (by the record, see `pausesWrites`); routers continue by the mapping
- * that it records, and are verified afterwards. If the controller stops at any step, it starts again in its old or its new mode,
- * and the operation goes on.
+ * Steps shared by a migration and a rollback. The same model continues on a new timeline, with the other index type. Writes are
+ * paused only around the switch itself (the record pauses them, see `pausesWrites`). Routers continue by the mapping that the
+ * switch records, and are verified afterwards. If the controller stops at any step, it restarts in its old or its new mode, and
+ * the operation continues.
  */
 
 import type { QuorateError } from '../../../messaging/errors.js';
@@ -21,15 +21,15 @@ export const publishedMaxMs = 30_000;
 /** The step waits this long for routers; the verification checks slower ones later. */
 export const followMaxMs = 10_000;
 /**
- * After this time without any progress, the remaining routers are given up. The limit is long, because there may be
- * thousands on busy machines.
+ * After this time without any progress, the verification stops waiting for the remaining routers. The limit is long, because
+ * there may be thousands of routers on busy machines.
  */
 export const arrivedStillMaxMs = 120_000;
 /** Time limit in total, which grows with the number of routers. */
 export function arrivedMaxMs(routers: number): number {
   return 300_000 + routers * 100;
 }
-/** Interval between looks, which grows with the number of routers, because each look takes time. */
+/** The polling interval grows with the number of routers, because each poll takes time. */
 export function arrivedPollMs(routers: number): number {
   return Math.max(pollIntervalMs, routers / 40);
 }
@@ -149,7 +149,7 @@ class Movement {
   stillMs({ heardAll, connected, arrived, verified }: RoutersArrived, now: number): number {
     const far = connected + arrived + verified;
     if (!heardAll || far > this.#furthest) this.#movedAt = now;
-    // A router that goes away and returns is no progress.
+    // A router that disconnects and returns does not count as progress.
     this.#furthest = Math.max(this.#furthest, far);
     return now - this.#movedAt;
   }

@@ -5,9 +5,9 @@ import type { Member } from '../../../messaging/index.js';
 import type { ConfChange, MembershipChange } from '../../raft/index.js';
 import type { Work } from '../definition.js';
 
-/** Interval at which a step looks again; it only reads this member's memory. */
+/** Polling interval of a waiting step. Polling is cheap, because it reads only this member's memory. */
 export const pollIntervalMs = 50;
-/** A change of membership that takes longer has no quorum. */
+/** If a membership change takes longer than this, the quorum is assumed to be lost. */
 export const changeMaxMs = 30_000;
 
 /** The error of a step that did not reach its goal. */
@@ -28,7 +28,7 @@ export function backupName({ operation, parameters }: Pick<Work, 'operation' | '
 export interface Wait {
   /** Time limit from the beginning; it may grow with the awaited work. */
   readonly forMs: number | (() => number);
-  /** Interval between two looks; default {@link pollIntervalMs}. */
+  /** The polling interval. Defaults to {@link pollIntervalMs}. */
   readonly everyMs?: () => number;
   /** True when the goal is reached; otherwise a description of the present state. */
   readonly until: () => true | string | Promise<true | string>;
