@@ -1,4 +1,4 @@
-/** The start-up table: every combination of what can be found and asked, and each row by its name on real directories. */
+/** Tests the start-up table with every combination of directory state and request, and each named row on real directories. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -38,14 +38,14 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
     check(situation.lock === 'free' && situation.schema !== 'newer' && situation.damage === 'none');
     check(situation.owner === 'us' || situation.owner === 'nobody');
     check(situation.asked !== 'several');
-    // A removed member answers that it was removed, and nothing else.
+    // A removed member always starts as removed, and no other member does.
     check((situation.removed === 'yes') === (outcome === 'serve-as-removed'));
     switch (outcome) {
       case 'start-blank':
       case 'bootstrap':
       case 'begin-standalone':
       case 'restore':
-        // A history is begun only where there is none, and only when asked.
+        // A history is initialised only on request, and only in a directory that has none.
         check(situation.model === 'none' && (situation.raft === 'none' || situation.raft === 'contacted'));
         check(situation.asked === (outcome === 'start-blank' ? 'nothing' : outcome.replace('begin-', '')));
         check(outcome === 'start-blank' || situation.raft === 'none');
@@ -62,12 +62,13 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
         check(situation.asked !== 'recover');
         break;
       case 'start-standalone':
-        // Alone serves only who was told to, with its own model, and never who is asked to recover a quorum.
+        // A controller starts standalone only if it is meant to, only with its own model, and never when a recovery is
+        // requested.
         check(situation.owner === 'us' && situation.raft === 'standalone' && situation.model === 'legacy');
         check(situation.asked !== 'recover' && situation.fit !== 'other-cluster');
         break;
       case 'recover':
-        // Only when asked, and only from one history.
+        // A recovery happens only on request, and only if the log and the model belong to one history.
         check(situation.asked === 'recover' && situation.model === 'raft');
         check(situation.fit === 'fits' || situation.fit === 'model-ahead-of-log' || situation.raft === 'none');
         break;
@@ -330,7 +331,7 @@ test('an install that a crash interrupted after its commit is a member, with the
   await transfer(leader, await leader.createSnapshot(), follower);
   leader.close();
   follower.close();
-  // The commit, and nothing after it.
+  // Perform the commit, but none of the later steps.
   const { SqliteRaftStore } = await import('../../../node/storage/log/raft-store.js');
   const raft = new SqliteRaftStore(join(directory, 'raft.db'));
   raft.commitInstall({

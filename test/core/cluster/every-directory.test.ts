@@ -1,4 +1,4 @@
-/** The start-up table on real directories: every combination that a directory can be in, asked for everything. */
+/** Tests the start-up table on real directories, with every possible directory state and every request. */
 import test from 'ava';
 import { decideStart, ruleFor, type Situation, situationOf } from '../../../node/member/start/decide-start.js';
 import { type DirectoryFacts, inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
@@ -36,7 +36,7 @@ test('every combination is found as what it is, and has the outcome of the table
     }
     const held = facts[situation.lock];
     const wish = wishFor(situation);
-    // Where it is in use or newer, nothing more is looked at: then only the outcome counts.
+    // If the directory is locked or has a newer schema, the inspection stops early, so only the outcome is compared.
     if (situation.lock === 'free' && situation.schema !== 'newer') {
       const seen = situationOf(held, wish);
       if (JSON.stringify(seen) !== JSON.stringify(situation)) t.deepEqual(seen, situation);

@@ -1,4 +1,7 @@
-/** Writes that wait for disk space merge into one: the last version of each entry, and no promise about a replaced entry. */
+/**
+ * Writes that wait for disk space are merged into one, which has the last version of each entry and no promise about a replaced
+ * entry.
+ */
 import test from 'ava';
 import { HeldWrites } from '../../../node/member/disk/held-writes.js';
 import { type Entry, initialConfiguration, type Message, type Ready } from '../../../node/raft/index.js';

@@ -29,7 +29,7 @@ export interface TestMember {
   readonly applied: AppliedEntry[];
   readonly failures: unknown[];
   readonly transport: NatsTransport;
-  /** Members that speak no version that this one understands. */
+  /** Members that support no protocol version that this member understands. */
   readonly refused: ReadonlySet<string>;
   stop(): Promise<void>;
 }
@@ -40,7 +40,7 @@ const clusterName = 'test';
 export interface StartMemberOptions {
   readonly id: string;
   readonly url: string;
-  /** Given: this member begins the cluster. */
+  /** If set, this member begins a cluster with these voters. */
   readonly voters?: readonly string[];
   readonly directory?: string;
   readonly timing?: MemberTiming;

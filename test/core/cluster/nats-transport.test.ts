@@ -1,4 +1,4 @@
-/** Whom a member hears: its own cluster, whatever else uses the same name and ids. */
+/** A member accepts messages only from its own cluster, even if another cluster uses the same name and ids. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { NatsTransport } from '../../../node/member/transport/nats-transport.js';

@@ -31,7 +31,8 @@ test.serial(
     const members = [await start('a'), await start('b'), await start('c', old, directory)];
     const [, , behind] = members;
     if (behind === undefined) throw new Error('no third member');
-    // Proposed by one that understands it, wherever leadership is: a forwarded command is not looked into either.
+    // Propose through a member that understands the command. Any member may be the leader, because a forwarded command is not
+    // decoded.
     await leaderOf(members);
     const [first] = members;
     if (first === undefined) throw new Error('no member');
@@ -54,7 +55,7 @@ test.serial(
     t.is(await committed(first, create('after')), 'changed', 'two of three go on');
     t.is(behind.storage.model.meta()?.position.index, stoodAt, 'it has not gone past it');
 
-    // Started again it stops again; with a newer version it takes up where it stood.
+    // After a restart, the member stops again. With a newer version, it continues where it stopped.
     await behind.stop();
     const again = await start('c', old, directory);
     await eventually(() => again.failures.length > 0, { what: 'it to stop again' });
@@ -87,7 +88,7 @@ test.serial(
     await away.stop();
     await leaderOf([first, second]);
     t.is(await committed(first, { type: 'gate.raise', gate: 'model-import', version: 2, at: 5 }), 'gate');
-    // Far enough that the log no longer reaches back to where the third stands.
+    // Write enough that the entries which the third member needs are compacted.
     await Promise.all(Array.from({ length: 200 }, (_, at) => committed(first, create(`later-${at}`))));
     await eventually(() => [first, second].every(({ storage }) => storage.raft.firstIndex() > 100), {
       what: 'the logs to be compacted',
@@ -115,7 +116,7 @@ test.serial(
   },
 );
 
-/** Asked again under its own request id for as long as leadership moves: the member that stops may have led. */
+/** Retries with the same request id while leadership moves, because the member that stops may have been the leader. */
 async function committed(member: TestMember, command: Command): Promise<string> {
   const done = await eventually(
     async () => {

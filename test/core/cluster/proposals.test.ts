@@ -5,11 +5,11 @@ import { seededRandom } from '../../support/random.js';
 
 interface Asked {
   readonly outcomes: ProposalOutcome[];
-  /** Where a leader appended it. */
+  /** The index and term at which a leader appended the proposal. */
   place: { readonly index: number; readonly term: number } | undefined;
 }
 
-/** Random leaders: each cuts off what was not applied, perhaps, and appends behind it, in a later term. */
+/** Simulates random leaders. Each has a later term, may truncate the entries that were not applied, and then appends new ones. */
 function play(seed: number): { readonly asked: readonly Asked[]; readonly applied: ReadonlyMap<number, number> } {
   const random = seededRandom(seed);
   const timers: (() => void)[] = [];
@@ -50,7 +50,7 @@ function play(seed: number): { readonly asked: readonly Asked[]; readonly applie
         break;
       }
       case 2: {
-        // Late, lost, or twice.
+        // A reply may be delayed, lost or duplicated.
         const at = random.between(0, Math.max(0, replies.length - 1));
         replies[at]?.();
         if (random.chance(0.7)) replies.splice(at, 1);

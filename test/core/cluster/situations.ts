@@ -10,19 +10,19 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { metaAt } from '../storage/model-store-contract.js';
 import { begin, identity, write } from '../storage/storage-contract.js';
 
-/** Every combination there is. */
+/** Every possible combination. */
 export function* everySituation(): Generator<Situation> {
   const keys = Object.keys(situationValues) as (keyof Situation)[];
   function* extend(at: number, chosen: Record<string, string>): Generator<Situation> {
     const key = keys[at];
-    // All keys have a value of their own list now.
+    // Each key now has a value from its list.
     if (key === undefined) yield { ...chosen } as Situation;
     else for (const value of situationValues[key]) yield* extend(at + 1, { ...chosen, [key]: value });
   }
   yield* extend(0, {});
 }
 
-/** Why no directory can be so; undefined where one can. */
+/** The reason why no directory can be in this situation, or undefined if one can. */
 export function impossible({ owner, raft, model, fit, schema }: Situation): string | undefined {
   if (schema === 'older' && Math.min(raftSchema.version, modelSchema.version) === 1)
     return 'there is no older version yet';
@@ -33,13 +33,13 @@ export function impossible({ owner, raft, model, fit, schema }: Situation): stri
   if (model === 'none' || !owned) return 'there are not two histories to compare';
   if (fit === 'other-cluster') return undefined;
   if (model === 'legacy') return 'legacy indexes are compared with no log';
-  // Without a log nothing is older than it, and there is no timeline to differ from.
+  // Without a log, the model cannot be older than the log, or on a different timeline.
   return raft === 'member' || fit === 'model-ahead-of-log' ? undefined : 'there is no log';
 }
 
 let template: string | undefined;
 
-/** Both databases with all of their tables and nothing in them. */
+/** Creates both databases with all their tables, but without data. */
 function emptyDirectory(): string {
   if (template === undefined) {
     template = temporaryDirectory('template');
@@ -59,7 +59,7 @@ function emptyDirectory(): string {
 
 let history: string | undefined;
 
-/** As a member that has served leaves it: entries 2 to 21, all applied. */
+/** The directory of a member that has served, with entries 2 to 21 all applied. */
 async function memberDirectory(): Promise<string> {
   if (history === undefined) {
     history = temporaryDirectory('history');
@@ -79,7 +79,7 @@ async function memberDirectory(): Promise<string> {
   return directory;
 }
 
-/** A directory in which all but the lock is as the situation says. */
+/** Creates a directory that matches the situation, except for the lock. */
 export async function directoryFor(situation: Situation): Promise<string> {
   const directory =
     situation.raft === 'member' && situation.owner !== 'nobody' ? await memberDirectory() : emptyDirectory();
@@ -130,7 +130,7 @@ function writeModel(directory: string, { model, fit, raft, owner, schema }: Situ
   database.close();
 }
 
-/** Hundreds are made, and no power is lost meanwhile. */
+/** Opens a database without syncs, which would slow down the creation of hundreds of directories. */
 function unsynced(path: string): Database.Database {
   const database = new Database(path);
   database.pragma('synchronous = OFF');

@@ -113,7 +113,7 @@ test('an answer that was lost, or is not there yet, is asked for again', async (
     },
   };
   const abandoned: unknown[] = [];
-  // Were one request given all the time, this test would not end.
+  // If a single request were allowed to use the whole time limit, this test would not end.
   const pace = { ...defaultPace, requestTimeoutMs: 5, describeTimeoutMs: 600_000 };
   const onAbandoned = (error: unknown) => abandoned.push(error);
   const fetcher = new SnapshotFetcher({ storage, transport, clock: realClock, pace, onAbandoned });

@@ -1,4 +1,7 @@
-/** A controller that serves alone, on real storage: durable before it is said, bounded, and back when there is room again. */
+/**
+ * Tests a standalone controller on real storage: writes are durable before they are acknowledged, its queue is bounded, and it
+ * recovers from a full disk.
+ */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -79,7 +82,7 @@ test('commands that come together share one synced commit, and get indexes one a
   t.is(it.told.length, 20);
   t.deepEqual(it.replica.leadership(), { role: 'leader', term: 0, leader: 'n1' });
   t.is(it.replica.status(), null);
-  // The answer was given with the write-ahead log on disk: another process finds all of it without any closing.
+  // The write-ahead log was on disk before the answer, so another process finds all data although the database was not closed.
   t.true(statSync(join(it.directory, 'model.db-wal')).size > 0);
   it.replica.stop();
   t.is(syncOf(it), 'NORMAL', 'a member, which has a log, goes on without');

@@ -41,7 +41,7 @@ test('nothing else in the controller makes an epoch', (t) => {
   );
   t.true(sources.length > 50);
   const makers = sources.filter((name) =>
-    // `epoch: 1`, `epoch + 1`, `epoch += 1`: a number that was not handed in.
+    // Matches an epoch that is computed locally instead of being passed in, such as `epoch: 1`, `epoch + 1` or `epoch += 1`.
     /epoch['"]?\s*:\s*(\d|\w+\s*\+)|epoch\s*\+/.test(readFileSync(join(checkoutRoot, 'node', name), 'utf8')),
   );
   t.deepEqual(makers, []);

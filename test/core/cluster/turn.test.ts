@@ -37,7 +37,7 @@ class Cluster {
   static async start(ids: readonly NodeId[]): Promise<Cluster> {
     const cluster = new Cluster();
     for (const id of ids) await cluster.#add(id, ids);
-    // Members vote only after the others have said what they remember of them.
+    // Members vote only after the others have sent their records of earlier promises.
     await cluster.settle();
     cluster.get('a').member.campaign();
     await cluster.settle();
@@ -133,12 +133,12 @@ class Cluster {
     };
   }
 
-  /** Turns, until nobody has anything to do; nothing is delivered. */
+  /** Runs turns until no member has work left. Delivers no messages. */
   runTurns(): void {
     for (let call = this.#turns.shift(); call !== undefined; call = this.#turns.shift()) call();
   }
 
-  /** Everything arrives, until there is silence. */
+  /** Delivers messages until no more are sent. */
   async settle(): Promise<void> {
     for (let quiet = 0; quiet < 3; quiet += 1) {
       this.runTurns();

@@ -1,4 +1,4 @@
-/** Configs in a router's own part: what controllers send, and what the router makes of the changes. */
+/** Tests configs in a router's own part: which ones the controllers send, and how the router applies changes to them. */
 import test from 'ava';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { configIdsOf } from '../../../messaging/kinds/config.js';

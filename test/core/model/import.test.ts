@@ -1,4 +1,4 @@
-/** The command `import`: an entity comes as it was elsewhere, and coming twice is harmless. */
+/** The command `import` keeps an entity's original id, version and times, and is idempotent. */
 import test from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { QuorateError } from '../../../messaging/errors.js';

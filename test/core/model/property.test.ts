@@ -1,4 +1,4 @@
-/** Random histories: whatever is asked, in whatever batches it is applied and applied again, all stores come to one model. */
+/** With random commands, applied and replayed in random batches, all stores must reach the same model. */
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -71,7 +71,7 @@ function randomSpec(random: Random, kind: string): Record<string, unknown> {
 function history(seed: number): readonly Entry[] {
   const random = seededRandom(seed);
   const commands: Command[] = [];
-  // Now and then an earlier command comes once more, as from a client that got no answer.
+  // Occasionally repeat an earlier command, as a client does that got no answer.
   for (let at = 0; at < commandsPerHistory; at += 1) {
     const earlier = random.next() < 0.15 ? commands[Math.floor(random.next() * at)] : undefined;
     commands.push(earlier ?? randomCommand(random));
@@ -124,7 +124,7 @@ function checkChanges(t: ExecutionContext, store: ModelStore): void {
   t.deepEqual(Object.fromEntries(followed), Object.fromEntries(held));
 }
 
-/** Each request id has one outcome, and what it did happened once. */
+/** Each request id has one outcome, and takes effect only once. */
 function checkRequests(t: ExecutionContext, entries: readonly Entry[], outcomes: readonly Outcome[]): void {
   t.deepEqual(
     outcomes.map(({ index }) => index),

@@ -102,7 +102,7 @@ function only(outcomes: readonly Outcome[]): Outcome {
   return outcome;
 }
 
-/** `refused name-taken`, `created 1`, ...: enough of an outcome to read a test by. */
+/** A short description of an outcome for assertions, such as `refused name-taken` or `created 1`. */
 export function inShort(outcome: Outcome): string {
   switch (outcome.type) {
     case 'changed':

@@ -7,11 +7,11 @@ const cases = findCases(root);
 const how =
   'put the package golang-etcd-server-dev, unpacked, into .tools/etcd-cases, or name its folder in ETCD_CASES';
 
-/** As `.ci/run` says it. */
+/** `.ci/run` sets this variable. */
 const isCi = process.env.QUORATE_TEST_SUMMARY !== undefined;
 
 if (cases === undefined && isCi) {
-  // Where nobody looks, no case at all must not pass for all of them.
+  // In CI nobody would notice a skipped test, so missing cases must fail there.
   test("etcd's published cases are run in CI", (t) => t.fail(how));
 } else if (cases === undefined) {
   test.skip(`etcd's published cases are not here (${how})`, () => {});

@@ -1,9 +1,9 @@
 /**
- * Runs the data-driven cases that etcd publishes for its raft package (Debian's `golang-etcd-server-dev` carries them)
- * against our quorum and configuration modules. The files are read where they are; nothing of them is kept here.
+ * Runs the data-driven test cases that etcd publishes for its raft package against our quorum and configuration modules. The
+ * files come from Debian's `golang-etcd-server-dev`, and are not copied into this repository.
  *
- * A case is a command with arguments, perhaps lines of input, `----`, and the expected answer up to an empty line. The
- * charts that stand above the answer of a `committed` case only draw its input, so of those the last line is compared.
+ * A case consists of a command with arguments, optional lines of input, `----`, and the expected answer up to an empty line.
+ * For a `committed` case only the last line is compared, because the chart above it merely illustrates the input.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -31,11 +31,11 @@ export interface PublishedCase {
 
 const packagePath = 'usr/share/gocode/src/go.etcd.io/etcd/raft';
 
-/** Where the cases are: as the environment says, or in the checkout's own tools; undefined when nowhere. */
+/** The folder with the cases, from the environment or from the checkout's tools. Undefined if there is none. */
 export function findCases(root: string): string | undefined {
   const base = process.env.ETCD_CASES ?? path.join(root, '.tools/etcd-cases');
   if (!existsSync(base)) return undefined;
-  // Either the raft package itself, or what is above it. Where the folder is there and holds none of this, that is an error.
+  // The base is either the raft package or a folder above it. A base that exists but contains no cases is an error.
   const folders = [base, path.join(base, 'raft'), path.join(base, packagePath)];
   return folders.find((folder) => existsSync(path.join(folder, 'quorum/testdata'))) ?? base;
 }
@@ -83,7 +83,7 @@ function parseOption(option: string): [string, readonly string[]] {
 
 // ------------------------------------------------------------------------------------------------------------- quorum
 
-/** Our answer to a `committed` or `vote` case, in etcd's words; checked for symmetry on the way, as etcd does. */
+/** Our answer to a `committed` or `vote` case, in etcd's format. Like etcd's test, this also checks the result for symmetry. */
 export function answerQuorum({ command, options }: PublishedCase): string {
   const voters = [...new Set(options.get('cfg') ?? [])];
   const second = options.get('cfgj');
@@ -130,14 +130,14 @@ function answerVote(
   return [...new Set(answers.map((answer) => voteWords[answer]))].join(' or ');
 }
 
-/** The part of the expected answer that is an answer. */
+/** The expected answer without the chart. */
 export function expectedQuorum({ expected }: PublishedCase): string {
   return (expected.split('\n').at(-1) ?? '').replace('<empty majority quorum>', '');
 }
 
 // ------------------------------------------------------------------------------------------------------ configuration
 
-/** etcd's sentences for what we refuse with a code. */
+/** etcd's error message for each of our refusal codes. */
 const refusalWords: Record<ChangeRefusal, string> = {
   'no-voters-left': 'removed all voters',
   'several-voters-changed': 'more than one voter changed without entering joint config',
@@ -153,7 +153,7 @@ const refusalWords: Record<ChangeRefusal, string> = {
 export class ConfigurationRunner {
   #configuration: Configuration = emptyConfiguration;
   readonly #progress: ProgressMap = new Map();
-  /** etcd's tests count the commands and let a new member be probed there. */
+  /** etcd's tests count the commands, and use that count as the next index of a new member. */
   #next = 0;
 
   answer({ command, options, input }: PublishedCase): string {
@@ -198,7 +198,7 @@ const changeTypes: Record<string, MembershipChange['type']> = {
   u: 'update',
 };
 
-/** `v1 l2 r3 u4`. Id 0 is etcd's word for nobody; there is no such id here, so there is nothing to change. */
+/** Parses `v1 l2 r3 u4`. In etcd, id 0 means no member, so a change of id 0 is skipped. */
 function parseChanges(input: readonly string[]): readonly MembershipChange[] {
   const tokens = input
     .join(' ')

@@ -1,4 +1,4 @@
-/** When followers are told that what they hold is committed. */
+/** Tests when the leader tells followers that their entries are committed. */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 

@@ -104,7 +104,7 @@ test('whatever is asked for: roles never overlap, and somebody always decides', 
       learnersNext.every((id) => votersOutgoing.includes(id) && !voters.includes(id)) &&
       [...deciding, ...learners].every((id) => !removed.includes(id)) &&
       [...gone].every((id) => removed.includes(id)) &&
-      // One step never leaves a majority of the old voters without one of the new.
+      // After a single step, every majority of the old voters must overlap every majority of the new voters.
       (votersOutgoing.length > 0 || configuration.votersOutgoing.length > 0 || overlap(configuration.voters, voters));
     if (!sound) return t.fail(`${JSON.stringify(configuration)} → ${JSON.stringify(outcome.configuration)}`);
     configuration = outcome.configuration;

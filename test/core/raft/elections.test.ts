@@ -116,7 +116,7 @@ test('6.2 check of the quorum: learners do not count', (t) => {
 });
 
 test('a member of a later term that hears only from an old leader makes it step down, and follows again', (t) => {
-  // The member voted in an election that came to nothing; without an answer the old leader would send to it for ever.
+  // The member voted in an election that failed. Without an answer from it, the old leader would keep sending to it forever.
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.deliver({ type: 'vote', from: 'b', to: 'c', term: 8, lastIndex: 9, lastTerm: 7, transfer: true, ...hint });
   cluster.settle();

@@ -48,7 +48,7 @@ test('correction of 2015: no change before the leader has committed an entry of 
 
 test('4.1 a new leader assumes that a change of its predecessor is pending', (t) => {
   const lone = new Lone({ log: [1] }).lead();
-  // Committed, the entry of the own term among it, but not applied.
+  // The entries are committed, including one of the leader's own term, but not applied.
   lone.raft.step({
     type: 'appendReply',
     from: 'b',
@@ -326,7 +326,8 @@ test('a cluster whose only witness of a change is no voter any more goes on', (t
 });
 
 test('a candidate learns what is committed also from a member whose term is behind its own', (t) => {
-  // Found by the simulator: the removed leader alone knows, and its term stays behind that of whom it told to campaign.
+  // Found by the simulator: only the removed leader knows of the commit, and its term is behind that of the member that it told
+  // to campaign.
   const lone = new Lone({ log: [1, 2, 2], term: 4 });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: false, commit: 3, commitTerm: 2 });

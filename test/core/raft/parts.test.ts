@@ -1,4 +1,4 @@
-/** The small types, each by itself. */
+/** Unit tests of the small types of the Raft core. */
 import test from 'ava';
 import { Forwarded } from '../../../node/raft/forwarded.js';
 import { defaultLimits, emptyConfiguration, Raft } from '../../../node/raft/index.js';

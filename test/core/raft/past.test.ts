@@ -1,4 +1,7 @@
-/** A member that lost part of its past: filled up before it votes or acknowledges again (`node/raft/data-loss.ts`). */
+/**
+ * A member that has lost data must receive the missing entries before it votes or acknowledges again
+ * (`node/raft/data-loss.ts`).
+ */
 import test from 'ava';
 import { type Message, unknownLogEnd } from '../../../node/raft/index.js';
 import { Cluster } from './harness/cluster.js';
@@ -9,7 +12,7 @@ const hint = { commit: 0, commitTerm: 0 };
 /** A sender's record of `a`, with or without its present incarnation. */
 const remembers = (life: number, term = 0) => [{ id: 'a', life, before: 0, term, index: 0 }];
 
-/** `a` leads, and what `b` has on its disk goes back to before the last write. */
+/** `a` is the leader, and the disk of `b` is rolled back to before the last write. */
 function withOlderCopy(): Cluster {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true);
   cluster.elect('a');
@@ -93,7 +96,7 @@ test('an entry that was committed with a forgotten acknowledgement, after anothe
   const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
   const copy = b.disk.copy();
   copy.requiredLogEnd = unknownLogEnd;
-  // The disk of the leader hangs. The follower `b` stores the entry, and its answer is under way while it goes back.
+  // The disk of the leader hangs. The follower `b` stores the entry, and is rolled back while its answer is in flight.
   a.diskHangs = true;
   a.raft.propose([bytes('x')], 'x');
   a.take();
@@ -135,7 +138,7 @@ test('a member that has started and not applied its configuration yet says what 
   cluster.heal().restart('a');
   a.raft.campaign();
   a.work();
-  // The question is there before `c` has done anything.
+  // The request arrives before `c` has done anything.
   c.restart();
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
   cluster.tick(80);
@@ -211,7 +214,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   cluster.elect('a');
   const b = cluster.member('b');
   const copy = b.disk.copy();
-  // `c` asks for votes, and `b` gives its own.
+  // `c` asks for votes, and `b` votes for it.
   cluster.forgetLeader();
   const late: Message[] = [];
   cluster.deliverOnly((message) => {
@@ -221,7 +224,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   cluster.raft('c').campaign();
   cluster.settle();
   t.is(late.length, 1);
-  // `b` forgets that, and hears of `a` alone, which still leads.
+  // `b` forgets its vote, and hears only from `a`, which still considers itself the leader.
   cluster.crash('b');
   b.disk = copy;
   b.disk.requiredLogEnd = unknownLogEnd;
@@ -239,7 +242,7 @@ test('the record of a leader about itself starts no recovery when it comes back 
   const lone = new Lone({ log: [1, 1], hasIncarnations: true });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
-  // Elected, and nothing of its own term is on its disk yet.
+  // The member is elected, but has not stored an entry of its own term yet.
   lone.raft.step({ type: 'voteReply', from: 'b', to: 'a', term: 2, granted: true, ...hint });
   lone.raft.tick();
   lone.member.take();
@@ -258,7 +261,10 @@ test('a member that votes alone starts no recovery after a restart, whatever a l
   t.is(cluster.leader, 'a');
 });
 
-/** `a` was replaced, and is gone for good; `b` comes back as it was before. Others may be copies too, of today. */
+/**
+ * `a` was replaced, and is permanently gone. `b` returns with a disk from before the replacement. The other members may run on
+ * up-to-date copies.
+ */
 function withReplacedMember(others: readonly string[], areCopies: boolean): Cluster {
   const cluster = new Cluster(['a', 'b'], {}, 1, true);
   cluster.elect('a');

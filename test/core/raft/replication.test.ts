@@ -180,7 +180,7 @@ test('an old refusal changes nothing', (t) => {
 });
 
 test('entries that the next leader replaces before they are written are not acknowledged to the last one', (t) => {
-  // Found by the simulator: both appends arrive within one turn, and only what the second one left gets to the disk.
+  // Found by the simulator: both appends arrive within one turn, and only the result of the second one is written to the disk.
   const lone = new Lone({ log: [1] });
   const append = { type: 'append', to: 'a', prevIndex: 1, prevTerm: 1, commit: 1 } as const;
   const empty = (index: number, term: number) => ({ type: 'empty', index, term }) as const;

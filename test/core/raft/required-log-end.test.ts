@@ -1,11 +1,11 @@
-/** A member that lost entries which it may have acknowledged: no vote before it holds them again (`RequiredLogEnd`). */
+/** A member that has lost entries which it may have acknowledged does not vote until it has them again (`RequiredLogEnd`). */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
 
 const hint = { commit: 0, commitTerm: 0 };
 
-/** Entries 3 and 4 of four were stored, and are gone. */
+/** The member had stored four entries, and has lost entries 3 and 4. */
 function withLostEntries(): Lone {
   const lone = new Lone({ log: [1, 1, 1, 1], term: 1, commit: 2 });
   lone.member.crash();

@@ -1,6 +1,6 @@
 /**
- * Worlds of the core alone, each from one seed. A failing seed is replayed with `SIMULATION_SEED=… npx ava …`; how many run
- * is set with `SIMULATION_SEEDS`.
+ * Simulates the core alone, with one run for each seed. Replay a failing seed with `SIMULATION_SEED=… npx ava …`.
+ * `SIMULATION_SEEDS` sets the number of runs.
  */
 import test from 'ava';
 import { type Coverage, Simulation } from './harness/simulation.js';

@@ -1,10 +1,10 @@
-/** An election that is under way gets the time that slow disks need; finding a dead leader does not take longer. */
+/** An election in progress gets the extra time that slow disks need, but a dead leader is detected as quickly as before. */
 import test from 'ava';
 import { Lone } from './harness/lone.js';
 
 const hint = { commit: 0, commitTerm: 0 };
 
-/** Election timeouts (of 10 ticks, up to 19) that pass until the member begins a pre-vote, rounded down. */
+/** Number of election timeouts (10 to 19 ticks each) that pass until the member begins a pre-vote, rounded down. */
 function timeoutsUntilPreVote(lone: Lone): number {
   let ticks = 0;
   for (; lone.raft.role !== 'preCandidate'; ticks += 1) lone.raft.tick();

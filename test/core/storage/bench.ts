@@ -1,4 +1,7 @@
-/** Figures for docs/storage.md: `node dist/test/core/storage/bench.js [entities]`. Says what it measured; judges nothing. */
+/**
+ * Measures storage for docs/performance.md: `node dist/test/core/storage/bench.js [entities]`. Prints the results, and asserts
+ * nothing.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -125,7 +128,7 @@ async function benchModel(directory: string, entities: number): Promise<void> {
       cpuMs += took.cpuMs;
     }
     const rate = (milliseconds: number) => Math.round((total / milliseconds) * 1000);
-    // On a machine that is busy otherwise, only the second figure means something.
+    // On a busy machine, only the second figure is meaningful.
     console.log(
       `model, ${name}, ${batch} a transaction: ${rate(ms)} /s by the clock, ${rate(cpuMs)} /s of processor time`,
     );

@@ -231,7 +231,7 @@ test('damage that SQLite cannot see is found: a gap, a short log, a rotten entry
     await damageAfter("UPDATE state SET value = replace(value, 'n1', 'n2') WHERE key = 'identity'"),
     /identity.*checksum/,
   );
-  // The commit index is written with the next entries: let there be some.
+  // The commit index is stored only together with the next entries, so write some.
   const directory = await memberDirectory();
   const storage = open(directory);
   write(storage, 1);

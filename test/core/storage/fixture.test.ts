@@ -1,6 +1,6 @@
 /**
- * Directories as earlier versions wrote them, stored once and never made anew: this version opens them, with all that is in
- * them, and what it has added since has a sensible value. A schema that is raised gets a folder `schema-N` of its own here.
+ * Directories that earlier versions wrote, stored once and never regenerated. This version must open them with all their data,
+ * and give newer fields sensible values. Each new schema version gets its own folder `schema-N`.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Fills the disk that it is given, and says as JSON what storage answered. See full-disk.test.ts. */
+/** Fills the given disk, and prints the responses of storage as JSON. See full-disk.test.ts. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';

@@ -1,4 +1,4 @@
-/** A disk that fills up: a small file system of the test's own, in a namespace of its own, where the system allows one. */
+/** Fills a small file system that the test mounts in its own namespace, if the system allows that. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';

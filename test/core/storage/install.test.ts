@@ -37,7 +37,7 @@ async function prepare(): Promise<Prepared> {
   write(follower, 5);
   await transfer(leader, await leader.createSnapshot(), follower);
   follower.model.commit();
-  // A killed process leaves its write-ahead logs, which an orderly end would fold in.
+  // A killed process leaves its write-ahead logs behind, whereas an orderly close would checkpoint them.
   const directory = temporaryDirectory('follower');
   cpSync(living, directory, { recursive: true, filter: (path) => !path.endsWith('-shm') });
   const prepared = {
@@ -52,7 +52,7 @@ async function prepare(): Promise<Prepared> {
   return prepared;
 }
 
-/** Steps of the real install, in its order; each is done up to the one where the crash is. */
+/** The steps of the real install, in order. Each test performs the steps up to its crash. */
 const steps: readonly (readonly [string, (prepared: Prepared) => void])[] = [
   [
     'the commit in raft.db',

@@ -1,6 +1,6 @@
 /**
- * Runs until it is killed, doing all that storage can do, and says on standard output what it has been promised is on disk.
- * Arguments: a directory for a leader, and one for a follower that installs the leader's snapshots.
+ * Performs all operations of storage until it is killed, and prints each write that storage has reported as durable. The
+ * arguments are the directory of a leader, and that of a follower which installs the leader's snapshots.
  */
 import { writeSync } from 'node:fs';
 import { openStorage, type Storage } from '../../../node/storage/index.js';

@@ -1,6 +1,6 @@
 /**
- * Real processes, killed at any moment: their acknowledged writes are on disk, and their directories can always be opened.
- * `QUORATE_KILL_ROUNDS` makes it longer, `QUORATE_KILL_SEED` repeats the moments as far as a scheduler lets them repeat.
+ * Kills real processes at random moments. Their acknowledged writes must be on disk, and their directories must open.
+ * `QUORATE_KILL_ROUNDS` sets the number of rounds. `QUORATE_KILL_SEED` repeats the moments, as far as the scheduler allows.
  */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
@@ -15,7 +15,7 @@ const rounds = Number(process.env['QUORATE_KILL_ROUNDS'] ?? 4);
 const seed = Number(process.env['QUORATE_KILL_SEED'] ?? Date.now());
 const child = fileURLToPath(new URL('./kill-child.js', import.meta.url));
 
-/** The highest number that was said after this word. */
+/** The highest number that was printed after this word. */
 function acknowledged(stdout: string, word: string): number {
   const numbers = [...stdout.matchAll(new RegExp(`^${word} (\\d+)$`, 'gm'))].map((match) => Number(match[1]));
   return Math.max(0, ...numbers);

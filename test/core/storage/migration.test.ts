@@ -1,4 +1,4 @@
-/** The framework of migrations, with a schema of the test's own: there is only one version of the real ones yet. */
+/** Tests the migration framework with a schema of its own, because the real schemas have only one version so far. */
 import { join } from 'node:path';
 import test from 'ava';
 import { openDatabase, type Schema, schemaVersionOf } from '../../../node/storage/database.js';

@@ -1,4 +1,4 @@
-/** A change of mode: the data that stays and goes, the numbers that never go back, and the refusals. */
+/** Tests a change of mode: which data is kept or dropped, which numbers never decrease, and when it is refused. */
 import test from 'ava';
 import { modelHash } from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
@@ -18,7 +18,7 @@ async function standalone(changes = 0): Promise<{ readonly directory: string; re
   return { directory, storage };
 }
 
-/** As a standalone controller applies. */
+/** Applies changes as a standalone controller does. */
 function append(storage: ControllerStorage, count: number): void {
   const { model } = storage;
   for (let made = 0; made < count; made += 1) {

@@ -74,7 +74,7 @@ const member = (id: string): Member => ({
 
 export function modelStoreContract(test: TestFn, name: string, makeSetting: () => ModelStoreSetting): void {
   const title = (text: string) => `${name}: ${text}`;
-  /** The store itself, and what another process finds. */
+  /** The store itself, and the store as another process would open it. */
   const everyView = (setting: ModelStoreSetting) => [
     setting.store(),
     ...(setting.reopen === undefined ? [] : [setting.reopen()]),

@@ -29,7 +29,7 @@ function read(path: string): Files {
 const directory = temporaryDirectory('power');
 let count = 0;
 
-/** Lays out what a disk may hold after the loss, and gives its path. */
+/** Writes the files that a disk may hold after the power loss, and returns their path. */
 function layOut(files: Files): string {
   count += 1;
   const path = join(directory, `${count}.db`);
@@ -46,7 +46,7 @@ function* cuts(synced: number, written: number): Generator<number> {
   yield written;
 }
 
-/** One sector of what was not synced never came, though later ones did. */
+/** One unsynced sector never reached the disk, although later ones did. */
 function* holes(files: Files, synced: number): Generator<Buffer> {
   for (let at = synced; at < files.log.length; at += 2048) {
     const log = Buffer.from(files.log);
@@ -55,7 +55,7 @@ function* holes(files: Files, synced: number): Generator<Buffer> {
   }
 }
 
-/** Everything that a disk may hold of `after`, when it has synced all of `before`. */
+/** Every state that a disk may have while it writes `after`, given that all of `before` was synced. */
 function* losses(before: Files, after: Files): Generator<Files> {
   for (const length of cuts(before.log.length, after.log.length)) {
     yield { database: before.database, log: after.log.subarray(0, length) };
@@ -108,7 +108,7 @@ test('raft.db: a power loss while the log is folded into the database loses noth
   t.not(after.database.length, before.database.length);
   const random = seededRandom(1);
   for (let round = 0; round < 12; round++) {
-    // Any of the pages have come to the disk, others not; the log was synced before the first of them.
+    // Some of the pages have reached the disk, and others have not. The log was synced before the first of them was written.
     const database = Buffer.alloc(after.database.length);
     before.database.copy(database);
     for (let at = 0; at < database.length; at += 4096) {
@@ -163,7 +163,7 @@ test('model.db: what makeDurable covered is there, and the position always fits 
 });
 
 test('a log that was cut short is not mistaken for whole', (t) => {
-  // The other way round: were the *synced* part of the log lost, entries would be missing. The test above can see that.
+  // A control for the test above: if the *synced* part of the log is lost, entries are missing, and the check detects that.
   const path = join(temporaryDirectory('counter'), 'raft.db');
   const store = new SqliteRaftStore(path);
   store.persist({ entries: entriesFrom(1, 50, 1), hardState: { term: 1, vote: '', commit: 0 } });

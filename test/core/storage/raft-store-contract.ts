@@ -6,10 +6,10 @@ import { InvariantViolation } from '../../../node/raft/invariant.js';
 import type { Entry, HardState } from '../../../node/raft/types.js';
 import type { CompactionPoint, PersistBatch, RaftStore } from '../../../node/storage/types.js';
 
-/** One place for a log: opened, lost as in a crash of the process, opened again, and harmed. */
+/** The location of one log, which a test can open, crash, reopen and damage. */
 export interface RaftStoreSetting {
   readonly store: () => RaftStore;
-  /** The process ends without closing anything, and another one opens what is there. */
+  /** Simulates a crash: opens the stored data again without closing the store. */
   readonly reopen: () => RaftStore;
   readonly compact: (through: number) => void;
   readonly install: (point: CompactionPoint, batch: PersistBatch) => void;

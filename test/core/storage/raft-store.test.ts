@@ -17,7 +17,8 @@ function onFiles(): RaftStoreSetting {
   return {
     store: () => store,
     reopen: () => {
-      // A second connection sees what a process would find that starts now; the first is left as it is and never used again.
+      // A second connection sees what a newly started process would find. The first connection stays open, and is not used
+      // again.
       store = new SqliteRaftStore(path);
       return store;
     },
@@ -74,7 +75,7 @@ test('a log that was laid out in advance holds what was written, and its zeros a
   const { size } = statSync(`${path}-wal`);
   store.persist({ entries: entriesFrom(1, 9, 1), hardState: { term: 1, vote: 'n1', commit: 0 } });
   t.is(statSync(`${path}-wal`).size, size, 'it does not grow');
-  // As a kill leaves it.
+  // Copy the files in the state that a kill would leave.
   const copy = join(temporaryDirectory('killed'), 'raft.db');
   for (const suffix of ['', '-wal']) copyFileSync(path + suffix, copy + suffix);
   store.close();

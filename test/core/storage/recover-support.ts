@@ -1,4 +1,4 @@
-/** A directory as a survivor's: committed and applied, committed and not applied, and neither. */
+/** Creates the directory of a survivor, with entries that are applied, entries that are only committed, and uncommitted entries. */
 import { applyBatch, encodeCommand } from '../../../node/model/index.js';
 import { type Entry, initialConfiguration } from '../../../node/raft/index.js';
 import { type DirectoryStorage, openStorage } from '../../../node/storage/index.js';
@@ -26,8 +26,8 @@ export const createOf = (index: number, term = 3): Entry => ({
 });
 
 /**
- * n1 of n1, n2, n3 in term 5: services s2 to s21 applied, s22 to s31 committed, s32 to s41 neither; the last entry of all
- * would make n4 a voter.
+ * Member n1 of n1, n2 and n3, in term 5. Services s2 to s21 are applied, s22 to s31 are only committed, and s32 to s41 are
+ * uncommitted. The last entry would make n4 a voter.
  */
 export async function survivor(directory: string): Promise<DirectoryStorage> {
   const storage = openStorage({ ...about, directory });

@@ -165,7 +165,7 @@ test('a removed member that is to continue is a member again, also after a resta
   t.is(start(directory).outcome, 'start-member');
 });
 
-// Before the commit: as it was. After it: recovered.
+// A crash before the commit leaves the old state, and a later crash leaves the recovered one.
 const steps: readonly (readonly [RecoverStep, 'old' | 'new'])[] = [
   ['backup', 'old'],
   ['copy', 'old'],
@@ -193,7 +193,7 @@ for (const [step, expected] of steps) {
       t.is(modelHash(found.model), before);
       t.is(found.raft.lastIndex(), 42);
       t.deepEqual(found.raft.hardState(), { term: 5, vote: 'n2', commit: 31 });
-      // And it can be asked again.
+      // The recovery can be requested again.
       await found.recover({ ...request, now: 6_000 });
     } else {
       t.deepEqual(meta?.position, { timeline: nextTimeline, indexType: 'raft', index: 43 });

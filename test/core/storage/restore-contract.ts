@@ -25,7 +25,7 @@ export function metaAfter(storage: Storage): ModelMeta {
   });
 }
 
-/** Stages the file, chunk by chunk, as an operator or another member brings it. */
+/** Stages the file chunk by chunk, as it arrives from an operator or another member. */
 export async function stageRestore(from: Storage, file: SnapshotFile, to: Storage): Promise<StagedSnapshot> {
   const staging = to.beginRestore(file);
   while (staging.receivedBytes < file.sizeBytes) {
@@ -36,14 +36,14 @@ export async function stageRestore(from: Storage, file: SnapshotFile, to: Storag
   return staging.finish();
 }
 
-/** The entry that asks for it, committed, and another one behind it that is not applied. */
+/** Commits the entry that requests the restore, and a further entry that is not applied. */
 export function commitEntry(storage: Storage): void {
   const next = storage.raft.lastIndex() + 1;
   storage.raft.persist({ entries: entriesFrom(next, next + 1, 1) });
   storage.raft.persist({ hardState: { ...storage.raft.hardState(), commit: next + 1 } });
 }
 
-/** Another cluster of one, with so many services, of which a file was made. */
+/** Creates another cluster of one member with the given number of services, and a snapshot of it. */
 export async function otherModel(storage: Storage, services: number): Promise<SnapshotFile> {
   await begin(storage);
   write(storage, services);

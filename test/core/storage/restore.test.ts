@@ -32,7 +32,7 @@ interface Prepared {
   readonly newHash: string;
 }
 
-/** A member at index 6 whose log holds, committed, the entry of a restore at 7 and another one; its file is staged. */
+/** A member at index 6, whose log has a committed restore at index 7 and one more committed entry. The file is staged. */
 async function prepare(): Promise<Prepared> {
   const source = openStorage({ ...about, directory: temporaryDirectory('source') });
   const file = await otherModel(source, 40);
@@ -44,7 +44,7 @@ async function prepare(): Promise<Prepared> {
   commitEntry(storage);
   storage.model.commit();
   const meta = metaAfter(storage);
-  // A killed process leaves its write-ahead logs, which an orderly end would fold in.
+  // A killed process leaves its write-ahead logs behind, whereas an orderly close would checkpoint them.
   const directory = temporaryDirectory('member');
   cpSync(living, directory, { recursive: true, filter: (path) => !path.endsWith('-shm') });
   const oldHash = modelHash(storage.model);
@@ -64,14 +64,14 @@ async function prepare(): Promise<Prepared> {
   };
 }
 
-/** Steps of the real restore, in its order; each is done up to the one where the crash is. */
+/** The steps of the real restore, in order. Each test performs the steps up to its crash. */
 const steps: readonly (readonly [string, (prepared: Prepared) => void])[] = [
   ['the making of the new model', ({ work }) => makeRestoredModel(work)],
   [
     'the commit in raft.db',
     ({ directory }) => {
       const raft = new SqliteRaftStore(join(directory, 'raft.db'));
-      // Learned again after a start; a commit index alone costs no write of its own.
+      // A member learns the commit index again after a start, because a commit index alone is not written.
       raft.persist({ hardState: { ...raft.hardState(), commit: 8 } });
       raft.commitExchange({ file: restoredName, index: 7, term: 1 });
       raft.close();
@@ -162,7 +162,7 @@ for (const found of ['whole', 'not here', 'damaged'] as const) {
     t.is(meta.position.timeline.id, 'recovered');
     t.is(meta.position.timeline.epoch, isHere ? 3 : 2, 'higher than all that went into it');
     t.true(meta.position.index > first + 3);
-    // Restored, with what was written after it; or all of the old model, and nothing that was meant for the new one.
+    // Either the model is restored and has the later writes, or it is the complete old model without any of them.
     t.deepEqual(storage.model.countsByKind(), { service: isHere ? 41 : 40 });
     t.is(storage.model.get('service', `s${first + 3}`) !== undefined, isHere);
     t.is(storage.model.record('operation', 'restore-1')?.operation.state === 'running', false);

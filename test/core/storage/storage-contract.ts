@@ -11,7 +11,7 @@ import { entriesFrom } from './raft-store-contract.js';
 /** One data directory. */
 export interface StorageSetting {
   readonly storage: () => Storage;
-  /** The process ends without closing anything, and another one opens what is there. */
+  /** Simulates a crash: opens the stored data again without closing the storage. */
   readonly crash: () => Storage;
 }
 
@@ -30,7 +30,7 @@ export async function begin(storage: Storage, voters: readonly string[] = ['n1']
   await storage.initialise({ identity, timeline, snapshot, hardState: { term: 1, vote: '', commit: 1 } });
 }
 
-/** Writes so many entries to the log and applies them: each creates a service. */
+/** Appends and applies `count` entries, each of which creates a service. */
 export function write(storage: Storage, count: number): void {
   const first = storage.raft.lastIndex() + 1;
   const last = first + count - 1;
@@ -48,7 +48,7 @@ export function write(storage: Storage, count: number): void {
   });
 }
 
-/** Takes a snapshot over, chunk by chunk, as a follower does. */
+/** Transfers a snapshot chunk by chunk, as a follower does. */
 export async function transfer(
   from: Storage,
   file: SnapshotFile,

@@ -1,4 +1,7 @@
-/** The end of a migration, in virtual time: the routers come over, fast or slowly or not, and the record says how far they are. */
+/**
+ * Tests the end of a migration in virtual time. Routers reach the new timeline quickly, slowly or never, and the record shows
+ * their progress.
+ */
 import test from 'ava';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { newOperation } from '../../../node/workflows/engine/record.js';
@@ -65,7 +68,7 @@ const verification = ({ verifications }: Operation) => verifications[0];
 
 for (const workflow of ['migrate', 'rollback'] as const) {
   test(`${workflow}: ten thousand routers that come slowly, and not all the time, are waited for`, async (t) => {
-    // A sixth at a time, each after almost half of the time that may pass without one.
+    // The routers arrive in six groups, each after 40 % of the time that may pass without progress.
     const stepMs = arrivedStillMaxMs * 0.4;
     const come = (elapsedMs: number): number =>
       Math.min(10_000, Math.ceil(10_000 / 6) * Math.floor(elapsedMs / stepMs));

@@ -55,7 +55,7 @@ for (const parameters of scenarios) {
         const before = world.configuration;
         const ending = world.run(parameters);
         await world.at(name);
-        // By virtual time the request may find the next step begun already; the record says which.
+        // In virtual time, the next step may already have begun when the request arrives. The record shows which case occurred.
         const answered = await cancel(world).then(
           (operation) => operation,
           (error: unknown) => error,
@@ -78,7 +78,7 @@ for (const parameters of scenarios) {
           );
           asBefore(t, world, before, name);
         }
-        // A request that is sent again finds the same.
+        // A repeated request gets the same answer.
         const again = await cancel(world).catch((error: unknown) => error);
         if (ended.state === 'cancelled') t.is((again as Operation).state, 'cancelled');
         else t.is((again as QuorateError).code, 'not-cancellable');

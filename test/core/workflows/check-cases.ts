@@ -142,7 +142,7 @@ const restore: WorkflowParameters = {
 const restoreFacts = (given: Partial<RestoreFacts>): Change => ({
   restore: { file: healthyFile(), members: membersAnswering({}), ...given },
 });
-/** Begun by two operators who did not know of each other. */
+/** Two operators have each begun a timeline, without knowing of each other. */
 const twin = { id: 'twin', epoch: 1 };
 const file = (given: RestoreFacts['file']): Change => restoreFacts({ file: given });
 const answers = (given: Record<string, Partial<RestoreAnswer> | null>): Change =>
@@ -205,7 +205,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   'one-timeline': [
     ['ok', join, {}, /one timeline/],
     ['fail', join, heard('c', { epoch: 2 }), /c on other \(epoch 2\)/],
-    // A restore began a new one while it was away: it must still be possible to remove or replace it.
+    // A restore began a new timeline while the member was away. It must still be possible to remove or replace that member.
     ['ok', join, heard('c', { epoch: 2, ageMs: 60_000 }), /are on one timeline/],
     ['ok', remove, heard('c', { epoch: 2 }), /all reachable members are/],
     ['fail', remove, heard('b', { epoch: 2 }), /b on other \(epoch 2\)/],
@@ -585,7 +585,7 @@ const modeCases: typeof cases = {
 };
 
 const adopt: WorkflowParameters = { workflow: 'adopt', clusterIds: [], epoch: null };
-/** Routers of `otherClusterId` that hold so many entities each. */
+/** Routers that follow `otherClusterId`, with the given numbers of entities. */
 const holding = (otherClusterId: string | null, ...counts: readonly (number | null)[]): Change => ({
   adoption: {
     entities: 2,
@@ -638,7 +638,7 @@ function whole(parameters: WorkflowParameters): Facts {
   }
 }
 
-/** Where one of these does not pass, these others cannot either. */
+/** For each check, the other checks that cannot pass when it does not. */
 export const together: Readonly<Record<string, readonly string[]>> = {
   // Nothing is known of a candidate that does not answer.
   'candidate-reachable': [
@@ -654,18 +654,21 @@ export const together: Readonly<Record<string, readonly string[]>> = {
     'candidate-nats-latency',
     'candidate-version',
   ],
-  // The last voter leads, and nobody is left to decide, or to hold anything.
+  // The last voter is the leader, so no member is left to take over or to hold the data.
   'voters-remain': ['leader-transferable', 'newest-state-kept', 'quorum-after'],
 };
 
 export interface Alone {
   readonly finding: Finding;
   readonly parameters: WorkflowParameters;
-  /** The others that stop the workflow with these facts. */
+  /** The other checks that fail with these facts. */
   readonly others: readonly string[];
 }
 
-/** A case in which the check does not pass, stops the workflow where it can, and as few others as may be do. */
+/**
+ * Finds a case in which the check does not pass. It prefers a failure to a warning, and the case with the fewest other
+ * failures.
+ */
 export function aloneOf(name: string): Alone | undefined {
   const found = (all[name] ?? []).flatMap(([, parameters, change]) => {
     const facts = { ...whole(parameters), ...change };

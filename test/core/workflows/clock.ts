@@ -1,7 +1,7 @@
-/** Time that passes only when a test lets it: timers fire in order, as fast as the machine can. */
+/** Virtual time, which passes only when a test advances it. Timers fire in order, without real delays. */
 export class VirtualClock {
   private timeMs = 1_000_000;
-  /** The next one last. */
+  /** Sorted so that the next timer is the last element. */
   private readonly timers: { readonly at: number; readonly fire: () => void }[] = [];
 
   now(): number {
@@ -24,7 +24,8 @@ export class VirtualClock {
   at(timeMs: number, fire: () => void): void {
     let low = 0;
     let high = this.timers.length;
-    // Before all that are due earlier or, being older, at the same time.
+    // Insert the timer before all timers that fire first: those that are due earlier, and older ones that are due at the same
+    // time.
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.timers[middle]?.at ?? 0) > timeMs) low = middle + 1;
@@ -33,7 +34,7 @@ export class VirtualClock {
     this.timers.splice(low, 0, { at: timeMs, fire });
   }
 
-  /** Lets time pass until it is so. @throws when it is not so within the time */
+  /** Advances time until the condition is true. @throws if it does not become true within the time limit */
   async until(isSo: () => boolean, what: string, withinMs = 7_200_000): Promise<void> {
     const deadline = this.timeMs + withinMs;
     for (;;) {

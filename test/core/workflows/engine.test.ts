@@ -1,4 +1,4 @@
-/** Operations in virtual time: how they end, and what they say. */
+/** Tests in virtual time how operations end, and what they report. */
 import test from 'ava';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { membersOf } from '../../../node/raft/index.js';
@@ -328,7 +328,7 @@ test('progress is replicated while a learner catches up, but not more often than
   const ending = world.run(joinVoter);
   await world.clock.until(() => world.configuration.learners.includes('x'), 'it is a learner');
   let match = 0;
-  // A learner that is far behind, and comes a little nearer at every look.
+  // A learner that is far behind, and catches up a little at each poll.
   world.matchOverride = () => {
     match += 1;
     return -10_000 + match;
@@ -338,6 +338,6 @@ test('progress is replicated while a learner catches up, but not more often than
   world.controller('x').rate = 2_000;
   t.is((await ending).state, 'done');
   const records = world.actionsTaken.filter((action) => action === 'a record running').length;
-  // 20 in the first two seconds, and 20 more each time that the time has multiplied by e.
+  // Expect 20 records in the first two seconds, and 20 more each time the elapsed time grows by a factor of e.
   t.true(records > 50 && records < 100, `${records} records`);
 });

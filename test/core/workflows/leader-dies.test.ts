@@ -1,4 +1,7 @@
-/** The leader dies, is deposed, or loses leadership for a moment, at each action of each workflow: the outcome is whole. */
+/**
+ * At each action of each workflow, the leader dies, is deposed, or briefly loses leadership. The operation must take effect
+ * completely or not at all.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
@@ -8,7 +11,7 @@ interface Scenario {
   readonly title: string;
   readonly parameters: WorkflowParameters;
   readonly voters?: readonly string[];
-  /** Whether a death may change how it ends. */
+  /** Whether the death of the leader may change the outcome. */
   readonly mayEndEarly?: boolean;
   /** When the dead leader comes back. */
   readonly backAfterMs?: number;
@@ -39,8 +42,9 @@ const scenarios: readonly Scenario[] = [
   },
   { title: 'remove of a follower of five', voters: five, parameters: { workflow: 'remove', node: 'c' } },
   { title: 'remove of the leader of five', voters: five, parameters: { workflow: 'remove', node: 'a' } },
-  // Here a death may leave too few to go on: then it must stop before it makes things worse. Where the change is in the log
-  // already when the leader dies, two voters of which one is dead are what is left, until that one comes back.
+  // Here the leader's death may leave too few voters to continue, and the operation must then stop before it makes things
+  // worse. If the change is already in the log when the leader dies, two voters remain, and one of them is dead until the
+  // leader returns.
   {
     title: 'remove of a follower of three',
     parameters: { workflow: 'remove', node: 'c' },
@@ -66,7 +70,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'replace of one of three that is dead',
     parameters: { workflow: 'replace', node: 'c', with: 'x', role: 'voter' },
-    // With the leader dead as well, nobody is left to decide until it comes back.
+    // With the leader dead as well, there is no quorum until it returns.
     mayEndEarly: true,
     backAfterMs: 30_000,
     spoil: (world) => {
@@ -90,7 +94,7 @@ const scenarios: readonly Scenario[] = [
     parameters: { workflow: 'promote', node: 'x' },
     spoil: (world) => world.addLearner('x'),
   },
-  // Where the only one that holds the file dies before another one does, nothing is restored.
+  // If the only member with the file dies before another member has received it, nothing is restored.
   {
     title: 'restore',
     parameters: restoreParameters,
@@ -104,7 +108,7 @@ const scenarios: readonly Scenario[] = [
     parameters: { workflow: 'upgrade', node: 'c', from: null },
     spoil: (world) => world.installLater('c', '0.2.0'),
   },
-  // The voter that is to lead may be the one that dies.
+  // The target of the transfer may be the member that dies.
   { title: 'transfer', parameters: { workflow: 'transfer', to: 'c' }, mayEndEarly: true },
 ];
 
@@ -191,7 +195,7 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil,
     const counts = { strikes: 0, expected: 0, refused: 0 };
     let wasInFlight = false;
     for (const kill of kills(worthKilling(undisturbed.actionsTaken.length, onlyTheEnd))) {
-      // Without a proposal in flight, losing it would repeat the run that kept it.
+      // Without a proposal in flight, `lost` would only repeat the run with `kept`.
       if (kill.inFlight === 'lost' && !wasInFlight) continue;
       const world = newWorld();
       world.kill = { ...kill, backAfterMs };
@@ -203,7 +207,8 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil,
         if (!mayEndEarly) t.is(ended.state, expected, `${what}: ${ended.error?.message}`);
         counts.expected += Number(ended.state === expected);
       } catch (error) {
-        // The leader died before it had recorded the operation, and its successor refuses it: nothing may have happened.
+        // The leader died before it recorded the operation, and its successor refused the request, so nothing must have
+        // changed.
         t.true(
           mayEndEarly && error instanceof QuorateError && error.code === 'check-failed',
           `${what}: ${String(error)}`,

@@ -1,4 +1,7 @@
-/** The steps around the change of a migration and the way back, in virtual time; as a whole: test/system/e2e/migration.test.ts. */
+/**
+ * Tests the steps around the switch of a migration or rollback, in virtual time. test/system/e2e/migration.test.ts tests the
+ * whole workflows.
+ */
 import test from 'ava';
 import type { IndexType, Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { newOperation } from '../../../node/workflows/engine/record.js';
@@ -18,7 +21,7 @@ const room: NonNullable<Facts['mode']> = {
   maxPayloadBytes: 1 << 20,
 };
 
-/** From the last index to the change itself, as the workflow has it. `later` happens when writes have been paused for a while. */
+/** Runs the workflow's steps from the last index to the switch. `later` is called when writes have been paused for a while. */
 async function changed(
   workflow: 'migrate' | 'rollback',
   prepare: (world: World) => void,

@@ -1,4 +1,7 @@
-/** An operation that a newer version began, and that an older leader inherits: neither left running for ever nor broken. */
+/**
+ * An older leader inherits an operation that a newer version began. It must neither break the operation nor leave it running
+ * forever.
+ */
 import test from 'ava';
 import type { Operation, WorkflowName, WorkflowParameters } from '../../../messaging/index.js';
 import { likeliestToKnow } from '../../../node/workflows/engine/hand-on.js';
@@ -12,7 +15,7 @@ const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
 /** The type excludes this workflow, but the log may still hold it. */
 const parameters = { workflow: 'polish', node: 'c' } as unknown as WorkflowParameters;
 
-/** Notes who takes it. */
+/** A step that records which controller ran it. */
 function step(name: string, taken: string[]): Step {
   return {
     name,

@@ -1,4 +1,4 @@
-/** The upgrade of one member waits for the installation, and believes only the version that the member then reports. */
+/** The upgrade of a member waits for the installation, and relies only on the version that the member then reports. */
 import test from 'ava';
 import { upgrade } from '../../../node/workflows/upgrade.js';
 import { World } from './world.js';

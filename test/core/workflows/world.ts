@@ -62,10 +62,10 @@ export interface Controller {
   engine: OperationEngine;
   protocol: VersionRange;
   alive: boolean;
-  /** Lives, but nobody hears it. */
+  /** The controller is running, but no other controller hears it. */
   cutOff: boolean;
   state: NodeState;
-  /** Entries a second that it takes as a learner; 0: it never catches up. */
+  /** Entries per second that the controller receives as a learner. With 0, it never catches up. */
   rate: number;
   addedAt: number;
   knowsRemoved: boolean;
@@ -83,10 +83,10 @@ export interface Controller {
 export interface Kill {
   /** The number of the leader's action at which the kill happens, from 1. */
   readonly atAction: number;
-  /** The leader dies; or it lives and another leads; or it lives and leads again. */
+  /** The leader dies, or it is replaced by another leader, or it loses leadership and regains it. */
   readonly how: 'dies' | 'is-deposed' | 'comes-back';
   readonly when: 'before' | 'after';
-  /** Whether what it has proposed at that moment is in the log of the next leader. */
+  /** Whether the proposals in flight at that moment reach the log of the next leader. */
   readonly inFlight: 'kept' | 'lost';
   /** The time until the controller comes back; absent: never. */
   readonly backAfterMs?: number;
@@ -107,9 +107,9 @@ export class World {
   struck = false;
   /** Whether a proposal was in flight when the leader was struck. */
   struckInFlight = false;
-  /** Whether commits happen; false: the leader has lost its quorum and does not know yet. */
+  /** Whether proposals are committed. False simulates a leader that has lost its quorum, and does not know it yet. */
   committing = true;
-  /** Whether a removed member that is there learns of it. */
+  /** Whether a running member learns of its removal. */
   removedLearn = true;
   /** The index that the leader remembers for a learner that has forgotten everything. */
   acknowledged = 0;
@@ -129,7 +129,7 @@ export class World {
   /** Whether all changes have been published. */
   published = true;
   indexType: IndexType = 'raft';
-  /** Times that the model was counted in another way; its files are not here. */
+  /** Number of changes of mode. The world only counts them, because it has no files. */
   modeChanges = 0;
   /** The facts before a change of mode. */
   mode: Pick<Facts, 'mode' | 'routers'> = { routers: [] };
@@ -171,7 +171,7 @@ export class World {
     });
   }
 
-  /** From now on the controller is a build that speaks these versions and knows these workflows. */
+  /** Turns the controller into a build that supports these protocol versions and workflows. */
   becomes(id: string, protocol: VersionRange, known: Partial<Record<string, Workflow>>): void {
     const controller = this.controller(id);
     void controller.engine.letGo();
@@ -195,7 +195,7 @@ export class World {
     this.applyEntry({ type: 'configuration', term: this.term, index: this.lastIndex, change });
   }
 
-  /** Starts an operation as a client does, again and again where leaders die; resolves to its end. */
+  /** Starts an operation as a client does, with retries if leaders die. Resolves to the finished operation. */
   async run(parameters: WorkflowParameters, id = 'operation-1'): Promise<Operation> {
     const request: { accepted: boolean; failure: unknown } = { accepted: false, failure: undefined };
     void this.request(parameters, id, request);
@@ -227,7 +227,7 @@ export class World {
     return (asked.result as PromiseFulfilledResult<Result>).value;
   }
 
-  /** When the step runs, or has run. */
+  /** Resolves when the step is running or has run. */
   async at(step: string, id = 'operation-1'): Promise<void> {
     const stateOf = () => {
       const operation = this.store.record('operation', id)?.operation;
@@ -255,11 +255,11 @@ export class World {
     }
   }
 
-  /** Another runner writes the record, as it finds it. */
+  /** Changes the current record, as another runner would. */
   async write(id: string, change: (operation: Operation) => Operation): Promise<void> {
     const writing = { done: false };
     this.clock.at(this.clock.now(), () => {
-      // Behind whatever is in flight, and at once: nobody can write in between.
+      // Commit the proposals in flight first, and then write immediately, so that no other write can intervene.
       this.commit();
       const record = this.store.record('operation', id);
       if (record === undefined) throw new Error(`no operation ${id}`);
@@ -345,7 +345,7 @@ export class World {
     this.controller(chosen).engine.resume();
   }
 
-  /** Whether enough of the voters live to decide. */
+  /** Whether a majority of the voters is alive. */
   hasQuorum(): boolean {
     const { voters, votersOutgoing } = this.configuration;
     return [voters, votersOutgoing].every(
@@ -451,12 +451,12 @@ export class World {
 
   // ---------------------------------------------------------------------------------------------------- actions
 
-  /** Counts the action, and strikes the leader at the one that is to be its last. */
+  /** Counts the action, and kills the leader at the configured one. */
   private async counted<Result>(by: string, what: string, work: () => Promise<Result>): Promise<Result> {
     this.actionsTaken.push(`${by} ${what}`);
     const kill = this.actionsTaken.length === this.kill?.atAction && !this.struck ? this.kill : undefined;
     const result = work();
-    // The proposal has left before that; whether it is kept is the other half of the question.
+    // The proposal is sent before the kill. `inFlight` decides whether it is kept.
     if (kill?.when === 'before') this.strike(kill);
     const done = await result;
     if (kill?.when === 'after') this.strike(kill);
@@ -585,7 +585,7 @@ export class World {
 
   private async change(self: string, change: ConfChange, members: readonly Member[]): Promise<void> {
     if (this.inFlight.some(({ entry }) => entry.type === 'configuration')) throw new QuorateError('change-pending');
-    // The core refuses what is not possible before it is in the log.
+    // The core refuses an invalid change before it reaches the log.
     const possible = applyConfChange(this.configuration, change);
     if (!possible.ok) throw new QuorateError('invalid-request', possible.reason);
     await this.propose(self, {

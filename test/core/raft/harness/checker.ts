@@ -9,11 +9,11 @@ import type { Member } from './member.js';
 interface Committed {
   readonly term: Term;
   readonly content: string;
-  /** No later than in this term it was committed. */
+  /** The entry was committed in this term or an earlier one. */
   readonly committedIn: Term;
 }
 
-/** A member's log, with what is on its way to disk. */
+/** A member's log, including the entries that are not durable yet. */
 interface Mirror {
   base: Index;
   terms: Term[];
@@ -44,13 +44,13 @@ export class Checker {
     }
   }
 
-  /** Only sent messages count: a vote that a crash took back before it was sent was never given. */
+  /** Only sent messages count, because a vote that was lost in a crash before it was sent has no effect. */
   sent(message: Message): void {
     if (message.type === 'voteReply' && message.granted) this.#oneVoteATerm(message.from, message.term, message.to);
     if (message.type === 'vote') this.#oneVoteATerm(message.from, message.term, message.from);
   }
 
-  /** State-machine safety: nobody ever applies another entry at an index. */
+  /** State machine safety: no two members apply different entries at the same index. */
   applied(member: Member, entry: Entry): void {
     const known = this.committed[entry.index];
     const content = contentOf(entry);
@@ -83,7 +83,10 @@ export class Checker {
     this.#terms.set(member.id, member.disk.hard.term);
   }
 
-  /** The Log Matching Property, for every pair: too dear for each step, so it is asked for now and then. */
+  /**
+   * Checks the Log Matching Property for every pair of members. It is too expensive for every step, so callers run it
+   * occasionally.
+   */
   logMatching(): void {
     const mirrors = [...this.#mirrors];
     for (const [i, [a, left]] of mirrors.entries()) {
@@ -156,7 +159,7 @@ export class Checker {
       const holds = mirror && (index < mirror.base || mirror.terms[index - mirror.base] === entry.term);
       if (!holds)
         throw new SafetyViolation(`leader completeness: ${member.id} leads term ${term} without entry ${index}`);
-      // By log matching, with this one it has all before it.
+      // By log matching, a log that has this entry also has all earlier ones.
       return;
     }
   }

@@ -20,7 +20,7 @@ import { Random } from './random.js';
 
 /** Short timeouts keep tests readable: a heartbeat each tick, an election after 10 to 19. */
 const testLimits: Partial<RaftLimits> = { heartbeatTicks: 1, electionTimeoutTicks: 10 };
-/** More rounds of delivery than any conversation needs: one that goes on beyond it does not end. */
+/** Limit on rounds of delivery. A conversation that exceeds it is assumed never to end. */
 const roundsMax = 10_000;
 
 export class Cluster {
@@ -49,7 +49,7 @@ export class Cluster {
     this.settle();
   }
 
-  /** A blank machine that knows of no cluster, unless it is one of the founders. */
+  /** Adds a blank member. Only a founder knows the initial voters. */
   add(id: NodeId, founders?: readonly NodeId[]): Member {
     const member = new Member({
       id,
@@ -86,7 +86,7 @@ export class Cluster {
     return this.member(id).raft.status();
   }
 
-  /** The one that leads the latest term. */
+  /** The leader of the latest term. */
   get leader(): NodeId | undefined {
     let best: Member | undefined;
     for (const member of this.members.values()) {
@@ -103,7 +103,7 @@ export class Cluster {
 
   // ---------------------------------------------------------------------------------------------------- time and network
 
-  /** Everybody works and everything is delivered, until it is quiet. No tick passes. */
+  /** Runs all members and delivers all messages until nothing is left to do. No time passes. */
   settle(): this {
     for (let round = 0; round < roundsMax; round++) {
       let busy = false;
@@ -127,7 +127,7 @@ export class Cluster {
     target.raft.step(message);
   }
 
-  /** Time passes for everybody (or those named), with a settled cluster after each tick. */
+  /** Advances time for all members, or for the given ones, and settles the cluster after each tick. */
   tick(ticks = 1, ids: readonly NodeId[] = [...this.members.keys()]): this {
     for (let i = 0; i < ticks; i++) {
       for (const id of ids) {
@@ -147,7 +147,7 @@ export class Cluster {
     throw new Error(`it did not come about within ${ticksMax} ticks: ${condition}`);
   }
 
-  /** Nothing gets to or from these. */
+  /** Drops all messages to and from these members. */
   cut(...ids: NodeId[]): this {
     for (const id of ids) this.#cut.add(id);
     return this;
@@ -159,7 +159,7 @@ export class Cluster {
     return this;
   }
 
-  /** Only what passes is delivered, until `heal`. */
+  /** Delivers only the messages that pass the filter, until `heal` is called. */
   deliverOnly(filter: (message: Message) => boolean): this {
     this.#filter = filter;
     return this;
@@ -179,7 +179,10 @@ export class Cluster {
 
   // -------------------------------------------------------------------------------------------------------------- actions
 
-  /** This one campaigns, and the cluster settles. Followers must have lost patience first, or have no leader. */
+  /**
+   * Makes this member campaign, and settles the cluster. The other members must have no leader, or their lease must have
+   * expired.
+   */
   elect(id: NodeId): this {
     this.forgetLeader();
     this.member(id).raft.campaign();
@@ -188,7 +191,7 @@ export class Cluster {
     return this;
   }
 
-  /** So much silence that nobody holds on to a leader, and too little to campaign. */
+  /** Advances time until the leader's lease has expired on all members, without starting an election. */
   forgetLeader(): this {
     const base = this.#limits.electionTimeoutTicks ?? 10;
     for (const member of this.members.values()) {
@@ -222,7 +225,7 @@ export class Cluster {
     return result;
   }
 
-  /** Sent since `from`, in words. */
+  /** Describes the messages that were sent since `from`. */
   conversation(from = 0): readonly string[] {
     return this.sent.slice(from).map(describe);
   }

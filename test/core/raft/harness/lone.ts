@@ -1,4 +1,4 @@
-/** One member alone, with messages put before it by hand: for the rules that say what one server does. */
+/** A single member to which the test delivers messages by hand, for testing the rules that one server must follow. */
 import {
   initialConfiguration,
   type Message,
@@ -31,7 +31,7 @@ export class Lone {
   readonly member: Member;
   readonly sent: Message[] = [];
 
-  /** Member `a`, of the voters a, b, c unless others are named. */
+  /** Creates member `a`. By default, the voters are a, b and c. */
   constructor(options: LoneOptions = {}) {
     const { voters = ['a', 'b', 'c'], log = [], limits = {} } = options;
     const disk = new Disk();
@@ -63,13 +63,13 @@ export class Lone {
   /** Steps the message, persists the Ready, and returns the messages sent in response. */
   hear(message: DistributiveOmit<Message, 'to' | 'from'> & { readonly from?: NodeId }): readonly Message[] {
     const before = this.sent.length;
-    // The rest of a message stays what it was: only the envelope is completed.
+    // Only the envelope is completed; the rest of the message is unchanged.
     this.raft.step({ from: 'b', ...message, to: 'a' } as Message);
     this.member.work();
     return this.sent.slice(before);
   }
 
-  /** So much time that it campaigns. */
+  /** Advances time until the member campaigns. */
   loseLeader(): readonly Message[] {
     const before = this.sent.length;
     for (let i = 0; i < 20; i++) this.raft.tick();

@@ -20,7 +20,7 @@ import { apply, blankMachine, type Machine } from './machine.js';
 /** The observer of a member's actions. */
 export interface Surroundings {
   send(message: Message): void;
-  /** A Ready was taken; nothing of it is durable. */
+  /** Called when a Ready was taken, before any of it is durable. */
   taken(member: Member, ready: Ready): void;
   applied(member: Member, entry: Entry): void;
   installed(member: Member, meta: SnapshotMeta): void;
@@ -47,7 +47,7 @@ export class Member {
   machine: Machine;
   /** The state machine as it would be found after a crash: it may lag behind the log. */
   durableMachine: Machine;
-  /** Fetched, and waiting for the core to say that it is to be installed. */
+  /** A fetched snapshot that waits until the core asks for its installation. */
   staged: Machine | undefined;
   readonly pending: Ready[] = [];
   readonly reads: ReadResult[] = [];
@@ -55,7 +55,7 @@ export class Member {
   snapshotOffer: Ready['snapshotOffer'];
   removedNotice: Ready['removed'];
   up = true;
-  /** Nothing that was taken becomes durable. */
+  /** While true, no Ready becomes durable. */
   diskHangs = false;
   readonly #options: MemberOptions;
 
@@ -69,7 +69,7 @@ export class Member {
     this.raft = this.#start();
   }
 
-  /** Sends what may be sent at once. False when there is nothing to do. */
+  /** Takes a Ready, and sends the messages that need no sync. Returns false if there is nothing to do. */
   take(): boolean {
     const ready = this.up ? this.raft.ready() : undefined;
     if (!ready) return false;
@@ -116,7 +116,7 @@ export class Member {
     this.snapshotOffer = undefined;
   }
 
-  /** The state machine's file is synced; the log may forget what it covers, but for a tail. */
+  /** Syncs the state machine, and compacts the log up to it, except for the last `tail` entries. */
   checkpoint(tail: number): void {
     this.durableMachine = this.machine;
     this.disk.compact(this.machine.applied - tail);

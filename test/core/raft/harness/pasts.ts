@@ -1,6 +1,6 @@
 /**
- * Sets disks back or empties them, while a majority of the voters keeps its past. A member counts as lost until its disk
- * shows that its required log end is reached.
+ * Rolls disks back or empties them, as long as a majority of the voters keeps its data. A member counts as lost until its disk
+ * shows that it has reached its required log end.
  */
 
 import { isLater, lastPromising } from '../../../../node/raft/data-loss.js';
@@ -15,14 +15,14 @@ interface Image {
   readonly machine: Machine;
 }
 
-/** Older ones are forgotten. */
+/** Number of disk copies that are kept. Older ones are dropped. */
 const imagesMax = 4;
 
 export class Pasts {
   readonly #members: ReadonlyMap<NodeId, Member>;
   readonly #random: Random;
   readonly #images = new Map<NodeId, Image[]>();
-  /** Whether each lost member has noticed it. */
+  /** For each lost member, whether it has detected the loss. */
   readonly #lost = new Map<NodeId, boolean>();
 
   constructor(members: ReadonlyMap<NodeId, Member>, random: Random) {
@@ -41,8 +41,8 @@ export class Pasts {
   }
 
   /**
-   * Exchanges the disk of a member that is down, for its newest copy or any. Returns how; undefined if its loss could not be
-   * noticed, or is one too many.
+   * Replaces the disk of a member that is down with its newest copy, or with any copy. Returns a description. Returns
+   * undefined, and changes nothing, if the loss could not be detected or too many members would be lost.
    */
   lose(member: Member, which: 'newest' | 'any'): string | undefined {
     const { id } = member;
@@ -54,7 +54,7 @@ export class Pasts {
     if (image === undefined) return undefined;
     const isCopy = isEmptied || this.#random.chance(0.5);
     if (!isCopy && !this.#allKnowBetter(id, image.disk)) return undefined;
-    // The disk that is exchanged may come back too, as when two processes run from one directory in turns.
+    // Copy the replaced disk too, because it may return, as when two processes take turns running from one directory.
     this.copy(member);
     member.disk = image.disk.copy();
     if (isCopy) member.disk.requiredLogEnd = unknownLogEnd;
@@ -64,14 +64,14 @@ export class Pasts {
     return isEmptied ? 'disk emptied' : isCopy ? 'disk replaced by a copy' : 'disk set back';
   }
 
-  /** Looks who has settled what it owed. Returns how many. */
+  /** Checks which lost members have reached their required log end, and returns their number. */
   look(): number {
     let settled = 0;
     for (const [id, hasNoticed] of this.#lost) {
       const member = this.#members.get(id);
       if (member === undefined) continue;
       const { raft, disk, pending, up } = member;
-      // A crash may take back that it has noticed.
+      // A crash may make the member forget that it has detected the loss.
       if (!up || raft.isRecovering) this.#lost.set(id, up);
       else if (
         hasNoticed &&
@@ -84,9 +84,9 @@ export class Pasts {
     return settled;
   }
 
-  /** A whole device that went back can only be noticed if the others remember more than it holds. */
+  /** A rollback of a whole device can be detected only if the other members have recorded more than the device holds. */
   #allKnowBetter(id: NodeId, image: Disk): boolean {
-    // A known required log end is no news to the member.
+    // A required log end that the disk already records tells the member nothing new.
     const owed =
       image.requiredLogEnd === undefined || image.requiredLogEnd === unknownLogEnd ? 0 : image.requiredLogEnd.index;
     const end = { term: image.hard.term, index: Math.max(image.lastIndex(), owed) };

@@ -1,4 +1,4 @@
-/** A seeded source of chance (mulberry32): the same seed is the same world. */
+/** A seeded random number generator (mulberry32). The same seed gives the same sequence. */
 export class Random {
   #state: number;
 

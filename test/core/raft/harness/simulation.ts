@@ -20,11 +20,11 @@ import { Random } from './random.js';
 export interface SimulationOptions {
   readonly seed: number;
   readonly steps: number;
-  /** Disks go back to what they were, or are emptied: see `Pasts`. */
+  /** Whether disks are rolled back or emptied: see `Pasts`. */
   readonly losesPasts?: boolean;
 }
 
-/** How often each thing happened: a simulation in which nothing happens proves nothing. */
+/** Counts each kind of event, because a simulation in which nothing happens proves nothing. */
 export type Coverage = Map<string, number>;
 
 /** Small, so that every bound is reached. */
@@ -42,7 +42,7 @@ const limits: Partial<RaftLimits> = {
   forwardedProposalsMax: 4,
 };
 const membersMax = 9;
-/** Beyond this, messages are lost: the network does not remember for ever. */
+/** Capacity of the network. Further messages are lost. */
 const networkMax = 400;
 const quietTicksMax = 600;
 
@@ -66,16 +66,16 @@ export class Simulation {
   readonly #network: Message[] = [];
   #fetches: Fetch[] = [];
   readonly #blocked = new Set<string>();
-  /** How much gets done between two ticks: from worlds in which nothing ever settles to almost healthy ones. */
+  /** The amount of work between two ticks. It ranges from runs in which nothing ever settles to almost healthy ones. */
   readonly #pace: number;
-  /** How soon what was taken becomes durable. */
+  /** How quickly a Ready becomes durable. */
   readonly #diskPace: number;
   readonly #trouble: number;
-  /** How often leaders are deposed: the deepest rules (figure 3.7) matter only when leaders come and go. */
+  /** How often leaders are deposed. The subtlest rules (figure 3.7) matter only when leaders change often. */
   readonly #unrest: number;
   /** In half of the worlds nobody joins or leaves, so that old members live long enough to have a history. */
   readonly #changesMembers: boolean;
-  /** With two voters, a member that lost entries would keep the other from ever leading. */
+  /** Whether log entries get damaged. Not with two voters, where a member that lost entries would prevent any election. */
   readonly #rots: boolean;
   readonly #pasts: Pasts | undefined;
   #sequence = 0;
@@ -124,7 +124,7 @@ export class Simulation {
     else if (this.#random.chance(this.#trouble)) this.#disturb(this.#random.below(100));
   }
 
-  /** Now and then a disk is copied; later it may be that copy again. */
+  /** Occasionally copies a disk, or rolls a disk back to an earlier copy. */
   #goBack(pasts: Pasts): void {
     this.#count('lost past settled', pasts.look());
     const roll = this.#random.below(400);
@@ -150,8 +150,8 @@ export class Simulation {
   }
 
   /**
-   * The member helps to replace a leader, forgets that, and hears from then on only that leader, which does not know of the
-   * next.
+   * The member votes for a new leader and forgets that vote. It then hears only the old leader, which does not know of the new
+   * one.
    */
   #forgetVote(pasts: Pasts, member: Member): void {
     const leader = this.#leader();
@@ -176,7 +176,7 @@ export class Simulation {
     }
   }
 
-  /** The leader and the third member beside `member`, if there are three and all keep their past. */
+  /** Returns the leader and the other member besides `member`, if there are exactly three and none has lost data. */
   #othersOfThree(pasts: Pasts, member: Member): { readonly leader: Member; readonly other: Member } | undefined {
     const leader = this.#leader();
     const other = [...this.#members.values()].find((each) => each !== leader && each !== member);
@@ -185,8 +185,8 @@ export class Simulation {
   }
 
   /**
-   * The leader's disk hangs, and the member goes back while its acknowledgement is under way. Another member stores the entry only
-   * after it has said where its log ends; the leader counts both, and loses power.
+   * The leader's disk hangs, and the member is rolled back while its acknowledgement is in flight. Another member stores the
+   * entry only after it has reported the end of its log. The leader counts both acknowledgements, and then loses power.
    */
   #countForgotten(pasts: Pasts, member: Member): void {
     const others = this.#othersOfThree(pasts, member);
@@ -224,8 +224,8 @@ export class Simulation {
   }
 
   /**
-   * Two processes run from one disk. Only entries of the leader reach the earlier one, so it does not hear of the later one and
-   * goes on to acknowledge. Then the leader loses power, and the later process helps to elect the next.
+   * Two processes run from copies of one disk. The earlier process receives only the leader's entries, so it does not learn of
+   * the later one, and keeps acknowledging. Then the leader loses power, and the later process helps to elect the next leader.
    */
   #runTwice(pasts: Pasts, member: Member): void {
     const others = this.#othersOfThree(pasts, member);
@@ -286,7 +286,7 @@ export class Simulation {
     }
   }
 
-  /** These work, and all that is under way is delivered. */
+  /** Runs these members, and delivers all messages in flight. */
   #exchange(members: readonly Member[]): void {
     for (const member of members) {
       member.work();
@@ -295,7 +295,7 @@ export class Simulation {
     for (const message of this.#network.splice(0)) this.#arrive(message);
   }
 
-  /** The leader crashes or is cut off with one other, and another member times out at once. */
+  /** The leader crashes, or is cut off together with one other member. Another member then times out immediately. */
   #depose(): void {
     const leader = this.#leader();
     if (!leader) return;
@@ -334,7 +334,7 @@ export class Simulation {
     this.#count('message lost', this.#network.splice(this.#random.below(this.#network.length), count).length);
   }
 
-  /** Any message that is under way, not the oldest: they overtake each other. */
+  /** Delivers a random message instead of the oldest, so that messages are reordered. */
   #deliver(): void {
     const count = 1 + this.#random.below(3 * this.#pace);
     for (let i = 0; i < count && this.#network.length > 0; i++) {
@@ -476,7 +476,7 @@ export class Simulation {
     this.#count('entries lost that may have been acknowledged');
   }
 
-  /** Some directions between members go dead, or all come back. */
+  /** Breaks some one-way links between members, or restores all links. */
   #partition(): void {
     if (this.#random.chance(0.6)) {
       this.#blocked.clear();
@@ -499,7 +499,7 @@ export class Simulation {
     this.#count('log compacted');
   }
 
-  /** A snapshot is fetched when it is offered, and arrives some time later; by then it may be of no use. */
+  /** A snapshot is fetched when it is offered, and arrives later, when it may already be outdated. */
   #fetchSnapshot(): void {
     if (this.#fetches.length > 0 && this.#random.chance(0.6)) {
       const [fetch] = this.#fetches.splice(this.#random.below(this.#fetches.length), 1);
@@ -534,7 +534,7 @@ export class Simulation {
 
   // -------------------------------------------------------------------------------------------------------------- the end
 
-  /** Faults stop: within a bounded time a member leads, a new entry is committed, and every member has it. */
+  /** Ends all faults. Within a bounded time, a leader must be elected, and every member must receive a newly committed entry. */
   #comeToRest(): void {
     this.#lossy = false;
     this.#blocked.clear();
