@@ -45,7 +45,7 @@ function tellWatchdog(line: string): void {
 }
 
 function endEverything(): void {
-  for (const pid of pids) killIfThere(pid);
+  for (const pid of pids) signalIfThere(pid, 'SIGKILL');
   for (const directory of directories) {
     try {
       rmSync(directory, { recursive: true, force: true });
@@ -55,9 +55,9 @@ function endEverything(): void {
   }
 }
 
-function killIfThere(pid: number): void {
+export function signalIfThere(pid: number, signal: NodeJS.Signals): void {
   try {
-    process.kill(pid, 'SIGKILL');
+    process.kill(pid, signal);
   } catch {
     // The process has already ended.
   }

@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes: a nats-server, controllers and routers, each with its own directory. Like any client, this class
- * learns the controllers' state only over NATS.
+ * A cluster of real processes, for tests and the demo: a nats-server, controllers and routers, each with its own directory. Like
+ * any client, this class learns the controllers' state only over NATS.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiClient, createApiClient } from '../api-client.js';
@@ -8,10 +8,11 @@ import { QuorateError } from '../errors.js';
 import type { NatsConnection } from '../nats/connection.js';
 import type { ApiParams } from '../schemas/api.js';
 import type { OperationView } from '../schemas/operations.js';
+import type { RouterView } from '../schemas/router.js';
 import type { NodeStatus } from '../schemas/status.js';
 import { type Launch, type LaunchOptions, type Managed, managedProcess, type TestProcess } from './managed-process.js';
 import type { NatsServer } from './nats.js';
-import { type RunningProcess, tailOf } from './process.js';
+import { endOf, type RunningProcess, seeLog, tailOf } from './process.js';
 import { eventually } from './wait.js';
 
 /** The last status of each running controller, by id. */
@@ -21,6 +22,7 @@ const startTimeoutMs = 30_000;
 const operationTimeoutMs = 60_000;
 export const agreeTimeoutMs = 30_000;
 const askEveryMs = 250;
+const lookEveryMs = 20;
 
 /** Starts a workflow, and repeats that while a latency check refuses it, because the machine may be busy for a moment. */
 export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {
@@ -49,7 +51,7 @@ export class ClusterProcesses {
     readonly connection: NatsConnection,
     private readonly options: LaunchOptions,
   ) {
-    this.api = createApiClient({ connection, cluster: name, from: 'test' });
+    this.api = createApiClient({ connection, cluster: name, from: options.operator ?? 'test' });
     this.api.watchStatus((status) => this.#heard.set(status.node, status));
   }
 
@@ -57,8 +59,8 @@ export class ClusterProcesses {
   async bootstrap(controllers: number): Promise<void> {
     const ids = Array.from({ length: controllers }, (_, index) => `n${index + 1}`);
     if (this.options.standalone === true) {
-      await this.#startController('n1', ['--standalone']);
-      await this.#untilHeard('n1', (status) => status.state === 'standalone', 'n1 to serve alone');
+      await this.startController('n1', ['--standalone']);
+      await this.untilHeard('n1', (status) => status.state === 'standalone', 'serve alone');
       return;
     }
     const isAlone = controllers === 1 && this.options.founding !== true;
@@ -67,27 +69,32 @@ export class ClusterProcesses {
     await (joined ? this.#joinOneByOne(ids) : this.#beginTogether(ids));
   }
 
-  async #beginTogether(ids: readonly string[]): Promise<void> {
+  /** Starts controllers that begin one cluster by themselves, and does not wait for that. */
+  async startFounders(ids: readonly string[]): Promise<void> {
     const expect = ['--bootstrap-expect', String(ids.length)];
     const [always, once] = this.options.founding === true ? [expect, []] : [[], expect];
-    await Promise.all(ids.map((id) => this.#startController(id, always, once)));
+    await Promise.all(ids.map((id) => this.startController(id, always, once)));
+  }
+
+  async untilMembers(ids: readonly string[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.untilHeard(id, ({ state }) => state === 'member', 'become a member')));
+  }
+
+  async #beginTogether(ids: readonly string[]): Promise<void> {
+    await this.startFounders(ids);
     // Saves the seconds for which the first founder would listen for routers. It is refused if the cluster has begun.
     const [first = ''] = ids;
-    await this.#untilHeard(first, ({ state }) => state !== 'starting', `${first} to start`);
+    await this.untilHeard(first, ({ state }) => state !== 'starting', 'start');
     await this.api.request('cluster.bootstrap', {}, { node: first }).catch(() => undefined);
-    await this.waitUntil(
-      (all) => ids.every((id) => all.get(id)?.state === 'member'),
-      'all to be members',
-      startTimeoutMs,
-    );
+    await this.untilMembers(ids);
   }
 
   async #joinOneByOne([first = '', ...others]: readonly string[]): Promise<void> {
-    await this.#startController(first, ['--bootstrap']);
-    await Promise.all(others.map((id) => this.#startController(id, [])));
-    await this.#untilHeard(first, (status) => status.raft?.role === 'leader', `${first} to lead`);
+    await this.startController(first, ['--bootstrap']);
+    await Promise.all(others.map((id) => this.startController(id, [])));
+    await this.untilHeard(first, (status) => status.raft?.role === 'leader', 'lead');
     for (const id of others) {
-      await this.#untilHeard(id, (status) => status.state === 'blank', `${id} to announce itself as blank`);
+      await this.untilHeard(id, (status) => status.state === 'blank', 'announce itself as blank');
       await this.join(id);
     }
   }
@@ -107,13 +114,13 @@ export class ClusterProcesses {
   }
 
   async startBlank(id: string): Promise<TestProcess> {
-    const controller = await this.#startController(id, []);
-    await this.#untilHeard(id, (status) => status.state === 'blank', `${id} to announce itself as blank`);
+    const controller = await this.startController(id, []);
+    await this.untilHeard(id, (status) => status.state === 'blank', 'announce itself as blank');
     return controller;
   }
 
   /** `once`: not for a later start, at which a controller that has lost its directory would join by itself. */
-  #startController(id: string, more: readonly string[], once: readonly string[] = []): Promise<Managed> {
+  startController(id: string, more: readonly string[], once: readonly string[] = []): Promise<Managed> {
     return this.#start(this.#controllers, 'node', id, [...(this.options.nodeArguments ?? []), ...more], once);
   }
 
@@ -197,16 +204,32 @@ export class ClusterProcesses {
     return this.waitUntil(condition, what, timeoutMs).finally(() => clearInterval(asking));
   }
 
-  async #untilHeard(id: string, condition: (status: NodeStatus) => boolean, what: string): Promise<void> {
-    await eventually(
-      () => {
-        const status = this.statuses().get(id);
-        return (status !== undefined && condition(status)) || !this.node(id).isRunning();
-      },
-      { what, timeoutMs: startTimeoutMs, show: () => this.#describe() },
-    );
-    if (!this.node(id).isRunning())
-      throw new Error(`${id} ended while waiting for ${what}:\n${tailOf(this.node(id).logs())}`);
+  /**
+   * @param what completes the sentence "n1 did not …"
+   * @throws QuorateError `process-ended` | `timeout`, with the end of the controller's log
+   */
+  async untilHeard(id: string, condition: (status: NodeStatus) => boolean, what: string): Promise<void> {
+    const running = this.#process(id);
+    const isOver = (): boolean => {
+      const status = this.statuses().get(id);
+      return (status !== undefined && condition(status)) || !running.isRunning();
+    };
+    await eventually(isOver, { what, timeoutMs: startTimeoutMs, intervalMs: lookEveryMs }).catch(() => {
+      const message = `${running.name} did not ${what} within ${startTimeoutMs / 1000} s`;
+      throw new QuorateError('timeout', message, { remedy: seeLog(running) });
+    });
+    if (running.isRunning()) return;
+    throw new QuorateError('process-ended', await endOf(running), { remedy: seeLog(running) });
+  }
+
+  async onlineRouters(): Promise<readonly RouterView[]> {
+    const routers: RouterView[] = [];
+    for (let more = true; more; ) {
+      const page = await this.api.request('routers.list', { after: routers.at(-1)?.id });
+      routers.push(...page.routers);
+      more = page.more;
+    }
+    return routers.filter(({ online }) => online);
   }
 
   async leader(timeoutMs = agreeTimeoutMs): Promise<string> {

@@ -57,7 +57,7 @@ export class LocalCluster implements Cluster {
     let missing = '';
     return eventually(
       async () => {
-        const online = await this.#onlineRouters();
+        const online = new Set((await this.#processes.onlineRouters()).map(({ id }) => id));
         const rollout = await this.api.request('routers.rollout', { allRejections: true, prompt: true });
         const absent = awaited.filter((id) => !online.has(id));
         missing = absent.length > 0 ? `not online: ${absent.join(', ')}` : rolloutText(rollout);
@@ -127,15 +127,5 @@ export class LocalCluster implements Cluster {
 
   async #isStandalone(): Promise<boolean> {
     return (await this.api.request('status.get', {}, { node: 'leader' })).state === 'standalone';
-  }
-
-  async #onlineRouters(): Promise<ReadonlySet<string>> {
-    const online = new Set<string>();
-    for (let after: string | undefined, more = true; more; ) {
-      const page = await this.api.request('routers.list', { after });
-      for (const router of page.routers) if (router.online) online.add(router.id);
-      [after, more] = [page.routers.at(-1)?.id, page.more];
-    }
-    return online;
   }
 }

@@ -1,4 +1,4 @@
-/** One controller or router of a test cluster, over all its restarts. */
+/** One controller or router of a test cluster or the demo, over all its restarts. */
 import { type RunningProcess, startProcess } from './process.js';
 import { quorateMain } from './programs.js';
 import { temporaryDirectory } from './temporary-directory.js';
@@ -22,6 +22,8 @@ export interface LaunchOptions {
   readonly natsConfig?: string;
   /** Default `test`. */
   readonly name?: string;
+  /** The operator in whose name requests are made. Default `test`. */
+  readonly operator?: string;
   /** Data directory of a controller or router. Default: a temporary directory for each. */
   readonly directoryOf?: (id: string) => string;
   /** Further arguments of every `quorate node`. */
@@ -32,6 +34,8 @@ export interface LaunchOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Program and environment for the first start of controllers and routers. */
   readonly launch?: Launch;
+  /** Starts `quorate` with these arguments, in the place of `env` and `launch`. */
+  readonly start?: (id: string, args: readonly string[]) => Promise<RunningProcess>;
 }
 
 /** Program and environment of a process, if they differ from this build. */
@@ -66,7 +70,7 @@ export interface Managed extends TestProcess {
 export function managedProcess(
   id: string,
   argumentsFor: (dataDirectory: string) => readonly string[],
-  { env, launch = {}, directoryOf = temporaryDirectory }: LaunchOptions,
+  { env, launch = {}, start, directoryOf = temporaryDirectory }: LaunchOptions,
 ): Managed {
   const dataDirectory = directoryOf(id);
   const started: RunningProcess[] = [];
@@ -83,8 +87,9 @@ export function managedProcess(
     async start(once = []) {
       this.startedAt = Date.now();
       const { main = quorateMain, env: more, stderrTo } = this.launch;
-      const args = [main, ...argumentsFor(dataDirectory), ...once];
-      started.push(await startProcess(process.execPath, args, { name: id, env: { ...env, ...more }, stderrTo }));
+      const args = [...argumentsFor(dataDirectory), ...once];
+      const options = { name: id, env: { ...env, ...more }, stderrTo };
+      started.push(await (start?.(id, args) ?? startProcess(process.execPath, [main, ...args], options)));
     },
   };
 }

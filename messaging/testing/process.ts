@@ -33,6 +33,8 @@ export interface ExitStatus {
 export interface RunningProcess {
   readonly name: string;
   readonly pid: number;
+  /** See {@link ProcessOptions.logFile}. */
+  readonly logFile?: string | undefined;
   /** Resolves when the process has ended, for whatever reason. */
   readonly exited: Promise<ExitStatus>;
   isRunning(): boolean;
@@ -61,6 +63,20 @@ const shownLogCharactersMax = 4000;
 /** The end of a long text, for errors. */
 export function tailOf(text: string): string {
   return text.length <= shownLogCharactersMax ? text : `…${text.slice(-shownLogCharactersMax)}`;
+}
+
+const lastLinesMax = 20;
+
+/** The remedy of an error that the log of the process explains. */
+export function seeLog({ logFile, logs }: RunningProcess): string {
+  const lines = tailOf(logs()).trimEnd().split('\n').slice(-lastLinesMax);
+  return `Its log${logFile === undefined ? '' : `, ${logFile},`} ends with:\n${lines.join('\n')}`;
+}
+
+/** Resolves when the process has ended, with a sentence that says how. */
+export async function endOf({ name, exited }: RunningProcess): Promise<string> {
+  const { code, signal } = await exited;
+  return `${name} ended ${signal === null ? `with exit code ${code}` : `by ${signal}`}`;
 }
 
 function environmentWith(changes: ProcessOptions['env'] = {}): NodeJS.ProcessEnv {
@@ -138,7 +154,7 @@ export async function startProcess(
   if (options.keep !== true) endWithUs(pid);
   void exited.then(() => hasEnded(pid));
   child.unref();
-  return handleOf(name, pid, child, exited, output);
+  return Object.assign(handleOf(name, pid, child, exited, output), { logFile: options.logFile });
 }
 
 function handleOf(

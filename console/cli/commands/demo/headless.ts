@@ -1,11 +1,11 @@
 /** The demo without the console: prints a status line each second, and the events in between. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { endOf } from '../../../../messaging/testing/process.js';
 import { formatClock } from '../../../presentation/format.js';
 import { glyphs } from '../../../theme.js';
 import type { Output } from '../../output/output.js';
 import { followCluster } from '../cluster/cluster-view.js';
 import { eventLine } from '../cluster/events.js';
-import { endOf } from './processes.js';
 import type { RunningDemo } from './running-demo.js';
 
 export interface HeadlessOptions extends RunningDemo {

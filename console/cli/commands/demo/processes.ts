@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { isAlive } from '../../../../messaging/testing/children.js';
+import { isAlive, signalIfThere } from '../../../../messaging/testing/children.js';
 import { type RunningProcess, startProcess, withoutOwnSettings } from '../../../../messaging/testing/process.js';
 
 export { isAlive };
@@ -26,7 +26,6 @@ export interface ChildOptions {
 
 export interface Child extends RunningProcess {
   readonly id: string;
-  readonly logFile: string;
 }
 
 export async function startChild({ id, name, command, args, folder, logFile, keep }: ChildOptions): Promise<Child> {
@@ -38,29 +37,7 @@ export async function startChild({ id, name, command, args, folder, logFile, kee
       throw new QuorateError('program-missing', message, { cause: error });
     },
   );
-  return { ...running, id, logFile };
-}
-
-const lastLinesMax = 8;
-
-/** The remedy of an error that the child's log explains. */
-export function seeLog({ logFile, logs }: Child): string {
-  return `Its log, ${logFile}, ends with:\n${logs().trimEnd().split('\n').slice(-lastLinesMax).join('\n')}`;
-}
-
-/** Resolves when the child has ended, with a sentence that says how. */
-export async function endOf({ name, exited }: Child): Promise<string> {
-  const { code, signal } = await exited;
-  return `${name} ended ${signal === null ? `with exit code ${code}` : `by ${signal}`}`;
-}
-
-/** @throws QuorateError `process-ended` with the last log lines, if the process ends before `work` is done. */
-export async function whileRunning<T>(child: Child, work: Promise<T>): Promise<T> {
-  const failed = endOf(child).then((sentence): never => {
-    throw new QuorateError('process-ended', sentence, { remedy: seeLog(child) });
-  });
-  failed.catch(() => undefined);
-  return Promise.race([work, failed]);
+  return { ...running, id };
 }
 
 /** Time for a process to stop before it is killed. */
@@ -69,10 +46,10 @@ const graceMs = 3_000;
 /** Asks all processes to stop, and kills those that do not. Returns when none is running. */
 export async function stopPids(pids: readonly number[], isOurs: (pid: number) => boolean): Promise<void> {
   const left = (): readonly number[] => pids.filter((pid) => isAlive(pid) && isOurs(pid));
-  for (const pid of left()) send(pid, 'SIGTERM');
+  for (const pid of left()) signalIfThere(pid, 'SIGTERM');
   const deadline = performance.now() + graceMs;
   while (left().length > 0 && performance.now() < deadline) await sleep(20);
-  for (const pid of left()) send(pid, 'SIGKILL');
+  for (const pid of left()) signalIfThere(pid, 'SIGKILL');
   while (left().length > 0) await sleep(20);
 }
 
@@ -82,13 +59,5 @@ export function commandLineOf(pid: number): string {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
   } catch {
     return spawnSync('ps', ['-o', 'args=', '-p', String(pid)], { encoding: 'utf8' }).stdout ?? '';
-  }
-}
-
-function send(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has already ended.
   }
 }

@@ -9,11 +9,10 @@ import { showConsole, type themes } from '../console.js';
 import { aborted } from '../signals.js';
 import { fleetFolder, planFleet } from './fleet.js';
 import { showHeadless } from './headless.js';
-import { StatusListener } from './listener.js';
-import { stopPids } from './processes.js';
+import { type Child, stopPids } from './processes.js';
 import type { DemoDirectory } from './record.js';
 import type { RunningDemo } from './running-demo.js';
-import { type DemoPlan, demoCluster, fill, isAlone, startControllers, startServer } from './start.js';
+import { type DemoPlan, demoCluster, fill, isAlone, launchOptions, startControllers, startServer } from './start.js';
 
 export interface DemoOptions {
   readonly directory: DemoDirectory;
@@ -85,24 +84,23 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
 async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDemo> {
   const starting = startServer(plan);
   // Load these modules while the processes start.
-  const [{ openConnection }, { createApiClient }] = await Promise.all([
+  const [{ openConnection }, { ClusterProcesses }] = await Promise.all([
     import('../../../../messaging/nats/connection.js'),
-    import('../../../../messaging/api-client.js'),
+    import('../../../../messaging/testing/cluster-processes.js'),
   ]);
   const nats = await starting;
   plan.say(`nats-server listens at ${nats.url}`);
   const connection = await openConnection({ servers: [nats.url], name: 'quorate demo' });
   try {
-    const client = createApiClient({ connection, cluster: demoCluster, from: operatorName() });
-    const listener = new StatusListener(client);
-    const first = startControllers(plan, listener);
-    if (withScreens) await import('../../../screens/app.js');
-    const controllers = await first;
+    const controllers = new Map<string, Child>();
+    const options = launchOptions(plan, operatorName(), controllers);
+    const processes = new ClusterProcesses(demoCluster, nats.url, undefined, connection, options);
+    await Promise.all([startControllers(plan, processes), withScreens && import('../../../screens/app.js')]);
     const [firstId = ''] = plan.controllers;
-    const status = listener.statusOf(firstId);
+    const status = processes.statuses().get(firstId);
     plan.say(isAlone(status) ? `${firstId} serves alone, until it is migrated` : `${status?.raft?.leader} leads`);
     const fleet = await planFleet(plan.routers, demoCluster, nats.url);
-    return { nats, connection, client, listener, controllers, fleet, routers: new Map() };
+    return { nats, connection, client: processes.api, processes, controllers, fleet, routers: new Map() };
   } catch (error) {
     await connection.close();
     throw error;
@@ -147,7 +145,7 @@ function reportReady(
   // npm runs the program from a checkout, where it is not on the PATH.
   const quorate = env['npm_lifecycle_event'] === undefined ? 'quorate' : 'npm run -s quorate --';
   const [firstId = ''] = demo.controllers.keys();
-  const status = demo.listener.statusOf(firstId);
+  const status = demo.processes.statuses().get(firstId);
   const http = status?.http;
   const proxy = demo.fleet.routers.find(({ hasConfig }) => hasConfig);
   const proxyCommands = [

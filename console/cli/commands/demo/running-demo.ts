@@ -1,7 +1,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
+import type { ClusterProcesses } from '../../../../messaging/testing/cluster-processes.js';
 import type { DemoFleet } from './fleet.js';
-import type { StatusListener } from './listener.js';
 import type { Child } from './processes.js';
 
 export interface DemoServer {
@@ -13,7 +13,7 @@ export interface RunningDemo {
   readonly nats: DemoServer;
   readonly connection: NatsConnection;
   readonly client: ApiClient;
-  readonly listener: StatusListener;
+  readonly processes: ClusterProcesses;
   readonly controllers: ReadonlyMap<string, Child>;
   readonly fleet: DemoFleet;
   /** Routers are added as they start. */

@@ -2,16 +2,18 @@
  * Starts the parts of a demo in the order in which they are useful: server, controllers, routers, model.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import type { ClusterProcesses } from '../../../../messaging/testing/cluster-processes.js';
+import type { LaunchOptions } from '../../../../messaging/testing/managed-process.js';
 import { startNatsServer } from '../../../../messaging/testing/nats.js';
+import { seeLog } from '../../../../messaging/testing/process.js';
+import { eventually } from '../../../../messaging/testing/wait.js';
 import { program } from '../../../place.js';
 import { plural } from '../../../presentation/format.js';
 import { configDrafts } from './fleet.js';
-import type { StatusListener } from './listener.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
-import { type Child, type ChildOptions, seeLog, startChild } from './processes.js';
+import { type Child, type ChildOptions, startChild } from './processes.js';
 import type { DemoDirectory } from './record.js';
 import type { DemoServer, RunningDemo } from './running-demo.js';
 
@@ -75,40 +77,38 @@ async function startRecorded(
   return child;
 }
 
-/** Starts all controllers, which begin one cluster by themselves. Resolves when one leads, or serves alone. */
-export async function startControllers(plan: DemoPlan, listener: StatusListener): Promise<ReadonlyMap<string, Child>> {
-  const children = new Map<string, Child>();
-  const together = ['--bootstrap-expect', String(plan.controllers.length)];
-  for (const id of plan.controllers) {
-    const alone = children.size === 0 ? ['--standalone'] : [];
-    if (!plan.signal.aborted) children.set(id, await startController(plan, id, plan.standalone ? alone : together));
-  }
-  const [firstId = ''] = plan.controllers;
-  const first = children.get(firstId);
-  const isLed = (status: NodeStatus): boolean => isAlone(status) || status.raft?.leader != null;
-  if (first !== undefined) await listener.until(first, firstId, isLed, 'find a leader');
-  return children;
+/** Has the launcher of `quorate/testing` start the controllers in the demo's directory, and adds them to `children`. */
+export function launchOptions(plan: DemoPlan, operator: string, children: Map<string, Child>): LaunchOptions {
+  return {
+    operator,
+    founding: true,
+    nodeArguments: ['--config', plan.directory.configFile],
+    directoryOf: (id) => plan.directory.folder(id),
+    async start(id, given) {
+      plan.signal.throwIfAborted();
+      const args = [program, ...given];
+      const child = await startRecorded(plan, { id, name: `controller ${id}`, command: process.execPath, args });
+      children.set(id, child);
+      return child;
+    },
+  };
+}
+
+/** Resolves when the first controller has a leader, or serves alone. */
+export async function startControllers(
+  { controllers, standalone }: DemoPlan,
+  processes: ClusterProcesses,
+): Promise<void> {
+  const [first = ''] = controllers;
+  if (standalone)
+    for (const id of controllers) await processes.startController(id, id === first ? ['--standalone'] : []);
+  else await processes.startFounders(controllers);
+  await processes.untilHeard(first, (status) => isAlone(status) || status.raft?.leader != null, 'find a leader');
 }
 
 /** Also true if the data directory makes the controller standalone, without a flag. */
 export function isAlone(status: NodeStatus | undefined): boolean {
   return status?.state === 'standalone';
-}
-
-function startController(plan: DemoPlan, id: string, more: readonly string[]): Promise<Child> {
-  const { directory } = plan;
-  const args = [
-    program,
-    'node',
-    '--config',
-    directory.configFile,
-    '--id',
-    id,
-    '--data-dir',
-    directory.folder(id),
-    ...more,
-  ];
-  return startRecorded(plan, { id, name: `controller ${id}`, command: process.execPath, args });
 }
 
 /**
@@ -117,16 +117,17 @@ function startController(plan: DemoPlan, id: string, more: readonly string[]): P
  */
 export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: number): Promise<void> {
   const { signal, say } = plan;
-  const { client, routers, fleet } = parts;
+  const { client, processes, routers, fleet } = parts;
   const configured = fleet.routers.filter(({ hasConfig }) => hasConfig).map(({ id }) => id);
   await Promise.all([
-    allAreMembers(parts),
+    // A standalone controller must be migrated first, and the operator decides that.
+    [...processes.statuses().values()].some(isAlone) || processes.untilMembers(plan.controllers),
     createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, configured)], signal),
     startRouters(plan, parts, routersAfterMs),
   ]);
   if (signal.aborted) return;
   trickle(client, signal);
-  await routersOnline(client, routers.size, signal);
+  await routersOnline(processes, routers.size, signal);
   if (routers.size > 0 && !signal.aborted)
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
 }
@@ -140,26 +141,14 @@ async function startRouters(plan: DemoPlan, { fleet, routers }: RunningDemo, aft
   }
 }
 
-async function allAreMembers({ listener, controllers }: RunningDemo): Promise<void> {
-  // A standalone controller must be migrated first, and the operator decides that.
-  if ([...controllers.keys()].some((id) => isAlone(listener.statusOf(id)))) return;
-  for (const [id, child] of controllers)
-    await listener.until(child, id, (status) => status.state === 'member', 'become a member');
-}
-
-const pollMs = 200;
 const routersMaxMs = 30_000;
 
-async function routersOnline(client: ApiClient, wanted: number, signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + routersMaxMs;
-  while (!signal.aborted) {
-    const { routers } = await client.request('routers.list', {}, { signal });
-    if (routers.filter((router) => router.online && router.position !== null).length >= wanted) return;
-    if (performance.now() > deadline) {
-      throw new QuorateError('timeout', `of ${wanted} routers not all came online within ${routersMaxMs / 1000} s`, {
-        remedy: 'Start it again with --data-dir DIR, and see the logs in DIR/logs.',
-      });
-    }
-    await sleep(pollMs, undefined, { signal }).catch(() => undefined);
-  }
+async function routersOnline(processes: ClusterProcesses, wanted: number, signal: AbortSignal): Promise<void> {
+  const isOver = async (): Promise<boolean> =>
+    signal.aborted || (await processes.onlineRouters()).filter(({ position }) => position !== null).length >= wanted;
+  await eventually(isOver, { what: 'the routers', timeoutMs: routersMaxMs }).catch(() => {
+    throw new QuorateError('timeout', `not all of ${wanted} routers came online within ${routersMaxMs / 1000} s`, {
+      remedy: 'Start it again with --data-dir DIR, and see the logs in DIR/logs.',
+    });
+  });
 }
