@@ -5,6 +5,7 @@
  * the model, for example when a port becomes free, so rejected changes are offered again.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import type { Position } from '../position.js';
 import { type Applied, type Rejection, reasonCharactersMax, rejectionsReportedMax } from '../schemas/rollout.js';
 import type { RouterClock } from './clock.js';
@@ -178,6 +179,13 @@ function newestOfEachEntity(queue: readonly Item[]): Item[] {
 }
 
 function reasonOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : typeof error === 'string' ? error : '';
-  return text.trim().slice(0, reasonCharactersMax) || 'the handler gave no reason';
+  return textOf(error).slice(0, reasonCharactersMax).toWellFormed() || 'the handler gave no reason';
+}
+
+/** A handler may throw anything. A failed connection of Node, for example, has an empty message, and its causes in `errors`. */
+function textOf(thrown: unknown): string {
+  const { message, errors, code }: JsonMap = isJsonMap(thrown) ? thrown : { message: thrown };
+  const [first] = Array.isArray(errors) ? errors : [];
+  const texts = [message, isJsonMap(first) ? first['message'] : first, code];
+  return texts.map((text) => (typeof text === 'string' ? text.trim() : '')).find((text) => text !== '') ?? '';
 }

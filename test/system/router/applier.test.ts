@@ -36,6 +36,21 @@ test('a position is reported only after the handler has resolved, and changes ne
   t.deepEqual([running.length, applier.report().position], [2, at(1)]);
 });
 
+test('whatever a handler throws becomes a reason that can be sent', async (t) => {
+  for (const [thrown, reason] of [
+    [{ message: '', errors: [new Error('connect ECONNREFUSED ::1:80')] }, 'connect ECONNREFUSED ::1:80'],
+    [Object.assign(new Error('replaced'), { message: { status: 500 }, code: 'E_HTTP' }), 'E_HTTP'],
+    [{ message: 'of another realm' }, 'of another realm'],
+    [`${'x'.repeat(255)}😀`, `${'x'.repeat(255)}\ufffd`],
+    [null, 'the handler gave no reason'],
+  ]) {
+    const { logged, change } = applierOf(() => Promise.reject(thrown));
+    change('a', 1);
+    await nextTurn();
+    t.deepEqual(logged, [reason]);
+  }
+});
+
 test('a rejection does not hold up later changes, and ends with a better version or a deletion', async (t) => {
   const { applier, change } = applierOf(({ type, entity }) => {
     if (entity.version < 4 && entity.id !== 'good' && type !== 'deleted') throw new Error(`${entity.id} is bad`);
