@@ -19,6 +19,13 @@ const attemptMs = 10_000;
  */
 const patienceMs = 60_000;
 
+export interface WriteCommand {
+  /** A UUID. */
+  readonly id: string;
+  /** The requests are numbered from the next number on. Above 0 if an earlier run began the command. */
+  readonly numbersUsed: number;
+}
+
 export interface WriteOptions {
   readonly signal: AbortSignal;
   readonly onProgress: (done: number) => void;
@@ -34,11 +41,12 @@ export class Writes {
   position: Position | null = null;
   /** The first error. No write is begun after it. */
   failure: QuorateError | null = null;
-  readonly #commandId = newRequestId();
+  readonly #command: WriteCommand;
   readonly #options: WriteOptions;
   #sent = 0;
 
-  constructor(options: WriteOptions) {
+  constructor(options: WriteOptions, command: WriteCommand = { id: newRequestId(), numbersUsed: 0 }) {
+    this.#command = command;
     this.#options = options;
   }
 
@@ -70,7 +78,8 @@ export class Writes {
   async #one<Item>(item: Item, write: Write<Item>): Promise<void> {
     const { signal, onProgress } = this.#options;
     this.#sent += 1;
-    const options = { signal, requestId: nthRequestId(this.#commandId, this.#sent), attemptMs, timeoutMs: patienceMs };
+    const requestId = nthRequestId(this.#command.id, this.#command.numbersUsed + this.#sent);
+    const options = { signal, requestId, attemptMs, timeoutMs: patienceMs };
     for (;;) {
       const before = this.done;
       try {

@@ -231,6 +231,8 @@ export const apiVerbs = {
         before: z.int().min(1).optional(),
         /** Returns only changes up to this position, such as `r42@3`. The position may belong to an earlier timeline. */
         through: z.string().max(32).optional(),
+        /** Without `kind`: only commands whose request id begins with this text. Controllers before 0.3.0 ignore it. */
+        requestIdPrefix: z.string().max(64).optional(),
         limit: z.int().min(1).max(500).default(50),
       })
       .refine(({ kind, ref }) => (kind === undefined) === (ref === undefined), {

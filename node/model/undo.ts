@@ -8,7 +8,10 @@ import type { EntityCommand, Expectation, Stamp } from './commands.js';
 import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched } from './history.js';
 import type { ChangeRow } from './store.js';
 
-/** The net effect of one command on one entity; several changes of the same entity count as one. */
+/**
+ * The net effect of one command on one entity. Several changes of the same entity count as one, unless somebody else changed it
+ * in between: an undo must not discard that change, so only the changes after it count.
+ */
 export interface NetChange {
   readonly kind: string;
   readonly id: string;
@@ -27,13 +30,20 @@ export interface NetChange {
 export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): readonly NetChange[] {
   const byEntity = Map.groupBy(rows, ({ entity }) => `${entity.kind}/${entity.id}`);
   return [...byEntity.values()].flatMap((changes) => {
-    const [last, first] = [changes[0], changes.at(-1)];
+    const [last, first] = [changes[0], changes.find((row, at) => !continues(row, changes[at + 1]))];
     if (last === undefined || first === undefined) return [];
     const { kind, id } = last.entity;
     const isSame = earlier?.entity.kind === kind && earlier.entity.id === id;
     const before = contentBefore(first, isSame ? earlier : undefined);
     return [{ kind, id, before, after: contentAfter(last), last }];
   });
+}
+
+/** Whether `row` found the entity as `earlier` had left it. */
+function continues(row: ChangeRow, earlier: ChangeRow | undefined): boolean {
+  if (earlier === undefined) return false;
+  const found = contentBefore(row, earlier);
+  return found === undefined || canonicalJson(found) === canonicalJson(contentAfter(earlier));
 }
 
 /**

@@ -147,14 +147,14 @@ const rowOfCursor = (cursor: number): number =>
   cursor > cursorOfRowZero / 2 && cursor <= cursorOfRowZero ? cursor - cursorOfRowZero : cursor;
 
 export async function answerHistory(journal: Journal, params: ApiParsedParams<'model.history'>): Promise<Answer> {
-  const { kind, ref, through, limit } = params;
+  const { kind, ref, through, limit, requestIdPrefix } = params;
   const meta = metaOf(journal);
   const last = through === undefined ? null : rowAt(meta, through);
   const given = params.before === undefined ? undefined : rowOfCursor(params.before);
   const before = last === null ? given : last.row + 1;
   const found =
     kind === undefined || ref === undefined
-      ? await commandsBefore(journal, meta, before, limit)
+      ? await commandsBefore(journal, meta, { before, requestText: requestIdPrefix }, limit)
       : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, limit });
   const next = found.next === null ? null : cursorOf(found.next);
   return { changes: found.changes, next, position: meta.position, forgotten: journalBeginning(meta) };
@@ -184,7 +184,7 @@ async function entityBefore(
 async function commandsBefore(
   journal: Journal,
   meta: ModelMeta,
-  before: number | undefined,
+  search: Partial<Pick<ChangeSearch, 'before' | 'requestText'>>,
   limit: number,
 ): Promise<Page> {
   const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
@@ -193,7 +193,7 @@ async function commandsBefore(
     next,
   });
   const room = new AnswerRoom();
-  for await (const row of changesBack(journal, { before })) {
+  for await (const row of changesBack(journal, search)) {
     const id = commandIdOf(row);
     const command = commands.get(id) ?? { last: row, counts: new Counts() };
     if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(meta, row, []))))

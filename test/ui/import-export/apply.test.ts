@@ -1,7 +1,9 @@
 /** `quorate apply` and `quorate diff`, against a real controller and a real router. */
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import path from 'node:path';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { linesOfFile } from '../../../console/import-export/export-stream.js';
 import { streamSource } from '../../../console/import-export/read-source.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
@@ -60,10 +62,13 @@ test.before(async () => {
 
 test.after.always(() => router.close());
 
+/** Changes nothing if an earlier test has done it. */
+const applyFleet = () => run('apply -f fleet --applyset fleet');
+
 test.serial('a folder is written in the order of references, and a second run changes nothing', async (t) => {
   t.is((await run('diff -f fleet')).code, 1);
   t.regex((await run('apply -f fleet --dry-run')).stderr, /7 to create, 0 unchanged/);
-  const first = await run('apply -f fleet --applyset fleet');
+  const first = await applyFleet();
   t.regex(first.stdout, /✔ 7 created, 0 unchanged/, first.stderr);
   t.like(await json('apply -f fleet --applyset fleet --prune'), { unchanged: 7, position: null });
   t.like(await run('diff -f fleet'), { code: 0, stdout: '' });
@@ -77,6 +82,7 @@ test.serial('a folder is written in the order of references, and a second run ch
 test.serial(
   'the plan shows fields and routers, --wait follows the change, and one undo takes all of it back',
   async (t) => {
+    await applyFleet();
     const before = (await json('model get router edge-2')).entity.tags;
     write('fleet/proxy.yml', proxy('8443'));
     write('fleet/routers.csv', routers.replace('router,edge-2,,paris\n', 'router,edge-4,,rome\n'));
@@ -100,6 +106,7 @@ test.serial(
 );
 
 test.serial('bad input gets its file, line and cause, and nothing is written', async (t) => {
+  await applyFleet();
   const before = await modelHash();
   const fine = 'kind: service\nname: fine\n---\n';
   for (const [text, cause] of [
@@ -134,6 +141,7 @@ test.serial('bad input gets its file, line and cause, and nothing is written', a
 });
 
 test.serial('a revoked router is neither enabled nor pruned, and prune leaves what the set does not own', async (t) => {
+  await applyFleet();
   await run('model create router --name foreign --id foreign');
   await run('model update router edge-2 --set disabled=true --tag quorate.revoked=2026-01-01 --tag quorate.key=U1');
   const kept = await run('apply -f fleet');
@@ -161,19 +169,22 @@ test.serial("no file changes the record of a router's keys, and prune does not d
 });
 
 test.serial('an export of any format is applied without a change, and an edited one with it', async (t) => {
+  await applyFleet();
+  await run('model create service --name draft');
   for (const file of ['model.json', 'model.yaml', 'model.csv']) {
     await run(`export --file ${file}`);
     t.like(await run(`diff -f ${file}`), { code: 0, stdout: '' }, file);
     t.like(await json(`import ${file} --dry-run`), { there: { config: 1, configType: 1 }, leftOut: [] });
   }
-  write('edited.json', (await run('export')).stdout.replace('"name":"foreign"', '"name":"renamed"'));
-  t.regex((await run('apply -f edited.json')).stdout, /~ router foreign: name foreign -> renamed/);
-  t.regex((await run('apply -f edited.json')).stdout, /✔ 10 unchanged/);
+  write('edited.json', (await run('export')).stdout.replace('"name":"draft"', '"name":"renamed"'));
+  t.regex((await run('apply -f edited.json')).stdout, /~ service draft: name draft -> renamed/);
+  t.regex((await run('apply -f edited.json')).stdout, /✔ \d+ unchanged/);
   t.regex((await run('apply -f model.json')).stderr, /has version 2, not 1/);
   t.regex((await run('apply -f model.json --overwrite')).stdout, /✔ 1 updated/);
 });
 
 test.serial('--set changes one value of the data, and the leader refuses data that does not fit', async (t) => {
+  await applyFleet();
   await run('model create config --name c --set type=proxy.v1 --set data.listen=1 --set data.to=[a,b]');
   const { entity } = await json('model update config c --set data.share=1e-5 --set data.to.1=c');
   t.deepEqual(entity.spec.data, { listen: 1, share: 0.00001, to: ['a', 'c'] });
@@ -182,6 +193,7 @@ test.serial('--set changes one value of the data, and the leader refuses data th
 });
 
 test.serial("a router's saved model is read by `quorate import`", async (t) => {
+  await run('apply -f fleet --applyset fleet --wait');
   await router.close();
   const saved = streamSource(linesOfFile(path.join(dataDirectory, 'model.json')), 'f');
   t.deepEqual([...(saved?.byKind?.keys() ?? [])], ['config', 'configType', 'router']);
@@ -191,19 +203,67 @@ test.serial("a router's saved model is read by `quorate import`", async (t) => {
   t.regex(notes[0], /only the part of the model that concerns edge-3/);
 });
 
-test.serial('an interrupted apply says so, and running it again finishes it', async (t) => {
-  const count = 4_000;
-  write('many.csv', `kind,name\n${Array.from({ length: count }, (_, at) => `identity,i${at}\n`).join('')}`);
-  const seen = Promise.withResolvers<unknown>();
-  const stop = cluster.api.watchEvents(seen.resolve, 'entityChange.identities');
-  const running = await startQuorate(['apply', '-f', path.join(folder, 'many.csv')], { env: environment() });
-  await seen.promise;
-  stop();
-  // The controller waits, so the apply cannot end before the signal arrives.
-  cluster.pause('n1');
+/** Interrupts the command when it sends the first write that contains `text`. That write never reaches the server. */
+async function interruptedAt(t: ExecutionContext, text: string, file: string): Promise<string> {
+  const reached = Promise.withResolvers<void>();
+  const proxy = createServer((near) => {
+    const far = connect(cluster.nats.port, '127.0.0.1');
+    let sent = '';
+    far.on('error', () => near.destroy()).pipe(near);
+    near.on('error', () => {}).on('close', () => far.destroy());
+    near.on('data', (chunk) => {
+      sent += chunk.toString();
+      if (sent.includes(text)) reached.resolve();
+      else far.write(chunk);
+    });
+  });
+  t.teardown(() => proxy.close());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const address = proxy.address();
+  const nats = `nats://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`;
+  const running = await startQuorate(['apply', '-f', path.join(folder, file), '--nats', nats], { env: environment() });
+  await Promise.race([reached.promise, running.exited]);
   await running.kill('SIGINT');
-  cluster.resume('n1');
-  t.regex(running.logs(), /stopped after at least [\d,]+ of 4,000 changes: it was interrupted.*\n.*not atomic/);
-  await eventually(async () => (await run('apply -f many.csv')).code === 0, { what: 'the second run' });
-  t.is((await run('diff -f many.csv')).code, 0);
+  return running.logs();
+}
+
+const undoIn = (text: string): string => `${/Take it back with: quorate (.*)/.exec(text)?.[1]} --yes`;
+
+test.serial(
+  'an interrupted apply says so, running it again finishes it, and one undo takes all runs back',
+  async (t) => {
+    const before = await modelHash();
+    write('parts.csv', 'kind,name,type\nrouter,part-1,\nrouter,part-2,\nservice,part-3,\nidentity,part-4,user\n');
+    t.regex(
+      await interruptedAt(t, 'part-3', 'parts.csv'),
+      /stopped after at least 2 of 4 changes: it was interrupted.*\n.*not atomic/,
+    );
+    await run('model create service --name in-between');
+    t.regex(await interruptedAt(t, 'part-4', 'parts.csv'), /interrupted apply after 2 changes[\s\S]*at least 1 of 2/);
+    const last = await run('apply -f parts.csv');
+    t.regex(last.stderr, /interrupted apply after 3 changes/);
+    t.is((await run('diff -f parts.csv')).code, 0);
+    t.is((await run(undoIn(last.stdout))).code, 0);
+    t.is((await run('model delete service in-between --yes')).code, 0);
+    t.is(await modelHash(), before);
+  },
+);
+
+test.serial('an apply that was finished or undone is not continued', async (t) => {
+  write('drift.csv', 'kind,name\nrouter,drift-1\nservice,drift-2\n');
+  await run(undoIn(await interruptedAt(t, 'drift-2', 'drift.csv')));
+  t.notRegex((await run('apply -f drift.csv')).stderr, /interrupted/);
+  await run('model delete service drift-2 --yes');
+  const { counts } = await json(undoIn((await run('apply -f drift.csv')).stdout));
+  t.deepEqual(counts, [{ type: 'deleted', kind: 'service', count: 1 }]);
+});
+
+test.serial('the undo of two runs keeps what somebody else changed between them', async (t) => {
+  write('shared.csv', 'kind,name,tags.by\nrouter,shared-1,file\nservice,shared-2,file\n');
+  await interruptedAt(t, 'shared-2', 'shared.csv');
+  // One write of the apply is done by hand and one is reverted, so that as many remain as before.
+  await run('model create service --name shared-2 --tag by=file');
+  await run('model update router shared-1 --tag by=hand');
+  await run(undoIn((await run('apply -f shared.csv')).stdout));
+  t.deepEqual((await json('model get router shared-1')).entity.tags, { by: 'hand' });
 });

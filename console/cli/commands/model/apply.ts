@@ -4,11 +4,13 @@ import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
+import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { commandOfApply } from '../../../import-export/apply-command.js';
 import { applySetTag, patchOf, phasesOf, planApply, type Step } from '../../../import-export/apply-plan.js';
 import { atPlace, closedGate, entityRules } from '../../../import-export/entity-rules.js';
 import { filesAt, type Manifests, readManifests } from '../../../import-export/manifests.js';
 import { readModel } from '../../../import-export/read-model.js';
-import { Writes } from '../../../import-export/run-writes.js';
+import { type WriteCommand, Writes } from '../../../import-export/run-writes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { refuseReadOnly } from '../../../read-only.js';
@@ -67,7 +69,7 @@ export const applyCommand = defineCommand({
   path: ['apply'],
   summary: 'Make the model what files say: create, update and prune entities',
   description:
-    'Checks all files, shows the plan field by field, and writes it in the order of references. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` takes all writes of a run back. It asks for confirmation only before it deletes.',
+    'Checks all files, shows the plan field by field, and writes it in the order of references. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` takes the whole apply back. It asks for confirmation only before it deletes.',
   changes: always,
   settings: {
     ...inputSettings,
@@ -94,7 +96,7 @@ export const applyCommand = defineCommand({
     const manifests = await readAll(given);
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
-      const view = await plan(context, client, manifests, given);
+      const { view, leader } = await plan(context, client, manifests, given);
       if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).');
       await prepareWait(client, given);
       const { steps } = view.plan;
@@ -104,7 +106,13 @@ export const applyCommand = defineCommand({
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
       await confirm(out, { word: given.cluster, purpose, yes: !asks, signal });
-      const position = await carryOut(context, client, steps);
+      const input = { manifests: manifests.entities, set: given.set, prune: given.prune, writes: steps.length };
+      const command = await commandOfApply(client, leader, input);
+      if (command.written > 0)
+        out.note(
+          `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo takes all back.`,
+        );
+      const position = await carryOut(context, client, steps, command);
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
       const routers = await waitForRouters(context, client, given, position);
       if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
@@ -127,7 +135,7 @@ export const diffCommand = defineCommand({
     try {
       const manifests = await readAll(given);
       const options = Object.assign({ overwrite: true }, given);
-      const view = await withSession(context, given, ({ client }) => plan(context, client, manifests, options));
+      const { view } = await withSession(context, given, ({ client }) => plan(context, client, manifests, options));
       showOnly(context, view, '');
       return view.plan.steps.length === 0 ? 0 : 1;
     } catch (error) {
@@ -155,7 +163,7 @@ async function plan(
   client: ApiClient,
   { entities, notes }: Manifests,
   options: Input & { readonly overwrite: boolean },
-): Promise<PlanView> {
+): Promise<{ readonly view: PlanView; readonly leader: NodeStatus }> {
   const progress = new ProgressLine(out, 'Reading the model');
   const held = await readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
@@ -165,7 +173,7 @@ async function plan(
   if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
   const allNotes = [...notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
-  return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
+  return { view: new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities), leader: held.status };
 }
 
 function showOnly(context: CommandContext, view: PlanView, ending: string): void {
@@ -191,9 +199,10 @@ async function carryOut(
   { out, signal }: CommandContext,
   client: ApiClient,
   steps: readonly Step[],
+  command: WriteCommand,
 ): Promise<Position | null> {
   const progress = new ProgressLine(out, 'Writing');
-  const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) });
+  const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) }, command);
   // The process ends soon after a signal, perhaps before the requests under way do.
   const onAbort = (): void => {
     progress.end();
