@@ -1,9 +1,10 @@
-/** Routers of a released version under a controller that holds configs: they miss no change, and are not shown as differing. */
+/** Routers of a released version under a controller that holds configs: they miss no change, do not differ, and count as `received`. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
+import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { startProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -32,6 +33,19 @@ async function writeConfigs({ api }: TestCluster): Promise<readonly string[]> {
     await update('service', 'web', { encryptionRequired: false }),
   ];
   return written.map(({ entity }) => `${entity.id} ${entity.version}`);
+}
+
+/** Routers that cannot report must neither block `--wait` nor count as having applied the change. */
+async function checkWait(cluster: TestCluster, newer: RouterClient, older: number): Promise<void> {
+  newer.onApply(() => {});
+  const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
+  for (const words of ['update config of-web --set data.n=1', 'create identity --name outside-their-parts']) {
+    const { code, stdout, stderr } = await callQuorate(['model', ...words.split(' '), '--wait', ...where], {
+      timeoutMs: 2 * waitMs,
+    });
+    if (code !== 0 || !stdout.includes(`  1 applied, ${older} received\n`))
+      throw new Error(`model ${words} --wait: ${stdout}${stderr}`);
+  }
 }
 
 /** @param dist of the older build @throws if a router fails */
@@ -75,6 +89,7 @@ export async function checkOlderRouters(dist: string): Promise<void> {
       isDeepStrictEqual(newer.config('proxy.v1', 'web'), data),
     { what: 'every change to arrive', timeoutMs: waitMs },
   );
+  await checkWait(cluster, newer, python ? 3 : 2);
   // A controller that has just started compares the hash of every router's model with its own.
   await cluster.restart('n1');
   await allInSync('the routers to be verified');

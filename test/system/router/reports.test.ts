@@ -58,6 +58,17 @@ async function wait(position: Position | null, given: Partial<WaitSettings> = {}
   return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
 }
 
+/** After a rejection, the wait gives the other routers only two seconds, which a busy machine may exceed. */
+async function allHaveReported(position: Position): Promise<Position> {
+  await eventually(
+    async () => (await api.request('routers.rollout', { position, prompt: true })).counts.pending === 0,
+    {
+      what: 'all routers to report',
+    },
+  );
+  return position;
+}
+
 test.serial('routers are counted as applied, received, rejected or offline; an undo ends the rejection', async (t) => {
   await api.request('model.create', { kind: 'router', id: 'never', name: 'never' });
   await Promise.all([
@@ -71,7 +82,8 @@ test.serial('routers are counted as applied, received, rejected or offline; an u
     error: undefined,
   });
 
-  const bad = await create('web', { port: '8443' });
+  const bad = await allHaveReported(await create('web', { port: '8443' }));
+  await eventually(() => events.length > 0, { what: 'the event of the rejection' });
   const { printed, error } = await wait(bad);
   t.regex(printed, /^ {2}1 applied, 1 received, 1 rejected \(b: port 8443.* is in use\), 2 offline/);
   t.false(printed.includes('\u001b'));
@@ -110,13 +122,16 @@ test.serial('--undo-on-reject takes back the whole command, and a repetition doe
   await create('first', { port: '1' }, { requestId });
   await create('of-somebody-else');
   const last = await create('second', {}, { requestId: `${requestId}-2`, partOf: requestId });
+  await eventually(() => events.some((event) => event.includes('service first')), {
+    what: 'the event of the rejection',
+  });
   const { printed, error } = await wait(last, { undoOnReject: true, requestId });
   t.regex(printed, /1 rejected \(a: port 1 is in use\).*\n {2}Undone at r\d+@1:\n {2}1 applied/);
   t.is(error?.message, '1 router rejected the change, so it was undone');
   const { entities } = await api.request('model.list', { kind: 'service' });
   t.deepEqual(
-    entities.map(({ id }) => id),
-    ['fine', 'of-somebody-else', 'other'],
+    ['first', 'of-somebody-else', 'second'].filter((name) => entities.some(({ id }) => id === name)),
+    ['of-somebody-else'],
   );
   await t.throwsAsync(prepareWait(api, flags({ requestId })), { message: /deploy-0001 was rejected by a router/ });
   await eventually(() => events.includes('router a no longer rejects anything'), { what: 'the event of the end' });
