@@ -7,8 +7,9 @@ import { QuorateError } from '../../messaging/errors.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 
-type Selected = Pick<Entity, 'tags' | 'spec'>;
-export type Selector = (entity: Selected) => boolean;
+/** The parts of an entity that selectors read. */
+export type Labels = Pick<Entity, 'tags' | 'spec'>;
+export type Selector = (entity: Labels) => boolean;
 
 const key = '([A-Za-z0-9_.:/-]+)';
 const forms = {
@@ -35,8 +36,8 @@ export function selectorIn(text: string): Selector | null {
 }
 
 /** The text of a tag, or of a field such as `spec.cost`, for a column; empty if the entity has none. */
-export function labelOf(entity: Selected, name: string): string {
-  return valuesOf(entity, name).join(',');
+export function labelOf(entity: Labels | undefined, name: string): string {
+  return entity === undefined ? '' : valuesOf(entity, name).join(',');
 }
 
 function parseTerm(term: string): Selector {
@@ -58,7 +59,7 @@ function parseTerm(term: string): Selector {
 }
 
 /** A list has several values, and a missing tag or field has none. */
-function valuesOf({ tags, spec }: Selected, name: string): readonly string[] {
+function valuesOf({ tags, spec }: Labels, name: string): readonly string[] {
   const inside = (value: unknown, at: string): unknown =>
     isJsonMap(value) && Object.hasOwn(value, at) ? value[at] : undefined;
   const value = inside(tags, name) ?? name.split('.').reduce(inside, name.startsWith('spec.') ? { spec } : null);

@@ -13,6 +13,7 @@ import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
 import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
 import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js';
 import { pollRejections, pollRollout, takeRejections, takeRollout } from './data/rollout.js';
+import { pollRouterEntities, takeRouterEntities } from './data/router-entities.js';
 import { pollRouters, takeRouters } from './data/routers.js';
 import {
   onRestoreFileRead,
@@ -105,7 +106,7 @@ function answer(state: State, message: Answer): Step<State> {
     case 'operation.cancel':
       return takeStarted(state, message);
     case 'model.list':
-      return takeModelPage(state, message);
+      return takeRouterEntities(state, message) ?? takeModelPage(state, message);
     case 'model.get': {
       const [taken, effects] = takeEntity(state, message);
       const [rebased, more] = rebaseChange(taken, message);
@@ -150,6 +151,7 @@ function tick(given: State, now: number): Step<State> {
 
 const polls: readonly ((state: State) => Step<State>)[] = [
   pollRouters,
+  pollRouterEntities,
   pollRollout,
   pollRejections,
   pollHistory,

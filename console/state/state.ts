@@ -37,6 +37,13 @@ export interface RouterData extends Poll {
   readonly pages: readonly RouterView[];
 }
 
+/** The entities of the routers, which hold their tags. */
+export interface RouterEntities extends Poll {
+  readonly entities: readonly Entity[];
+  /** Pages of the current reading; its number distinguishes its answers from those for the model's screen. */
+  readonly reading: { readonly number: number; readonly pages: readonly Entity[] } | null;
+}
+
 export interface RolloutData extends Poll {
   /** The change that is followed; null: whichever is the newest. */
   readonly of: Position | null;
@@ -260,6 +267,7 @@ export interface State {
   readonly connection: Connection;
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly routers: RouterData;
+  readonly routerEntities: RouterEntities;
   readonly rollout: RolloutData;
   readonly rejections: RejectionData;
   readonly events: EventData;
@@ -311,6 +319,7 @@ export function initialState({
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
     routers: { ...unread, views: [], pages: [] },
+    routerEntities: { ...unread, entities: [], reading: null },
     rollout: { ...unread, of: null, value: null },
     rejections: { ...unread, entities: [] },
     events: {

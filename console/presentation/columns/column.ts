@@ -2,6 +2,7 @@
  * A column of a table, as data. Each column is defined once in this folder; the command line and the console choose the columns
  * that they show, and lay them out.
  */
+import { formatPosition, type Position } from '../../../messaging/position.js';
 import { glyphs, type Level, type Tone } from '../../theme.js';
 import type { ColumnHead } from '../fit-columns.js';
 import { formatCount } from '../format.js';
@@ -40,6 +41,16 @@ export type Columns<Row, Context = unknown> = Readonly<Record<string, Column<Row
 export function pickColumns<All, Key extends keyof All>(all: All, keys: readonly Key[]): readonly All[Key][] {
   return keys.map((key) => all[key]);
 }
+
+export const positionColumn: Column<{ readonly position: Position | null }> = {
+  key: 'position',
+  title: 'Position',
+  width: 10,
+  widthMax: 16,
+  align: 'right',
+  cell: (row) => ({ text: formatPosition(row.position) }),
+  by: (row) => row.position?.index ?? -1,
+};
 
 export const none: Cell = { text: '-', tone: 'dim' };
 

@@ -1,21 +1,29 @@
 /** Columns of the table of entities. */
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatTime } from '../format.js';
-import { labelOf } from '../selector.js';
+import { type Labels, labelOf } from '../selector.js';
 import { type Column, none, numberCell } from './column.js';
 
 /** The columns for entities of one kind. The columns of `tags` follow the name, and are the last to be left out. */
 export function entityColumns(kind: string, tags: readonly string[]): readonly Column<Entity>[] {
-  const type = kind === 'config' ? [labelColumn('spec.type', 'Type', 1)] : [];
+  const type = kind === 'config' ? [labelColumn('spec.type', 'Type', 1, itself)] : [];
   return [
     nameColumn,
     ...type,
-    ...tags.map((tag, at) => labelColumn(tag, tag, at + 1)),
+    ...tags.map((tag, at) => labelColumn(tag, tag, at + 1, itself)),
     ...otherColumns(type.length + tags.length),
   ];
 }
 
-function labelColumn(name: string, title: string, dropOrder: number): Column<Entity> {
+const itself = (entity: Entity): Labels => entity;
+
+/** A column with the value of a tag, or of a field such as `spec.cost`. */
+export function labelColumn<Row>(
+  name: string,
+  title: string,
+  dropOrder: number | undefined,
+  labelsOf: (row: Row) => Labels | undefined,
+): Column<Row> {
   return {
     key: `tag:${name}`,
     title,
@@ -24,10 +32,10 @@ function labelColumn(name: string, title: string, dropOrder: number): Column<Ent
     widthMax: 32,
     dropOrder,
     cell: (row) => {
-      const text = labelOf(row, name);
+      const text = labelOf(labelsOf(row), name);
       return text === '' ? none : { text };
     },
-    by: (row) => labelOf(row, name),
+    by: (row) => labelOf(labelsOf(row), name),
   };
 }
 

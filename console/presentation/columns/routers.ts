@@ -1,12 +1,12 @@
 /** Columns of the table of routers. */
 import { staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
-import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
+import { comparable, type Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { Level } from '../../theme.js';
 import { formatAge, formatDuration } from '../format.js';
-import { type Cell, type Column, type Columns, none, numberCell, stateCell } from './column.js';
+import { type Cell, type Column, type Columns, none, numberCell, positionColumn, stateCell } from './column.js';
 
 /** The present time, and the time at which the list of routers was read. */
 export interface RouterReading {
@@ -132,15 +132,7 @@ export const routerColumns = {
     dropOrder: 1,
     cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
   },
-  position: {
-    key: 'position',
-    title: 'Position',
-    width: 10,
-    widthMax: 16,
-    align: 'right',
-    cell: (row) => ({ text: formatPosition(row.position) }),
-    by: (row) => row.position?.index ?? -1,
-  },
+  position: positionColumn,
   endpoints: {
     key: 'endpoints',
     title: 'List at',

@@ -1,9 +1,8 @@
 /** Columns of the table of snapshots. */
-import { formatPosition } from '../../../messaging/position.js';
 import { glyphs } from '../../theme.js';
 import { formatBytes, formatTime } from '../format.js';
 import type { ListedSnapshot } from '../snapshots.js';
-import { type Columns, none } from './column.js';
+import { type Columns, none, positionColumn } from './column.js';
 
 export const snapshotColumns = {
   created: {
@@ -28,15 +27,7 @@ export const snapshotColumns = {
     cell: (row) => ({ text: row.node, tone: 'strong' }),
     by: (row) => row.node,
   },
-  position: {
-    key: 'position',
-    title: 'Position',
-    width: 10,
-    widthMax: 16,
-    align: 'right',
-    cell: (row) => ({ text: formatPosition(row.position) }),
-    by: (row) => row.position?.index ?? -1,
-  },
+  position: positionColumn,
   size: {
     key: 'size',
     title: 'Size',

@@ -1,4 +1,4 @@
-/** Commands that show a tag of the listed entities as a column, or hide it again. */
+/** Commands that show a tag of the listed entities or routers as a column, or hide it again. */
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { byText } from '../../presentation/format.js';
 import { tagColumnsOfferedMax } from '../limits.js';
@@ -21,8 +21,10 @@ function tagsOf(entities: readonly Entity[]): readonly string[] {
 }
 
 export function tagColumnCommands(state: State): readonly Command[] {
-  if (placeOf(state).screen !== 'model') return [];
-  const { kind, entities } = state.model;
+  const { screen } = placeOf(state);
+  if (screen !== 'model' && screen !== 'routers') return [];
+  const { kind, entities } =
+    screen === 'model' ? state.model : { kind: 'router', entities: state.routerEntities.entities };
   const shown = state.view.tagColumns.get(kind) ?? [];
   return [...new Set([...shown, ...tagsOf(entities)])].map((tag) => {
     const isShown = shown.includes(tag);

@@ -77,6 +77,8 @@ export function filterModel(state: State, typed: string): Step<State> {
   return readModel(withModel(state, { filter, selectors, readAt: null, entities: [], notBefore: 0 }));
 }
 
+const byName = (a: Entity, b: Entity): number => byText(a.name, b.name);
+
 /** Pages may overlap if the list changed between them: the later entry wins. */
 export function oneEach<Item extends { readonly id: string }>(items: readonly Item[]): readonly Item[] {
   const byId = new Map(items.map((item) => [item.id, item]));
@@ -96,7 +98,7 @@ export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'mod
     const request = { ...answer.request, params: { ...answer.request.params, after } };
     return [withModel(state, { reading: { ...reading, pages, read } }), [pollRequest(request)]];
   }
-  const sorted = oneEach(pages).toSorted((a, b) => byText(a.name, b.name));
+  const sorted = oneEach(pages).toSorted(byName);
   const model = { ...state.model, reading: null, entities: sorted, position, more };
   return [withModel(state, answered(model, state.now, Math.max(modelPollMs, read * modelPollMsPerEntity))), []];
 }
@@ -123,7 +125,7 @@ export function applyChanges(state: State, changes: readonly EntityChangeEvent[]
   if (state.model.readAt === null || relevant.length === 0) return state;
   const byId = new Map(state.model.entities.map((entity) => [entity.id, entity]));
   for (const change of relevant) applyChange(byId, change, state.model.filter);
-  const entities = [...byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, entitiesMax);
+  const entities = [...byId.values()].sort(byName).slice(0, entitiesMax);
   return withModel(state, { entities });
 }
 

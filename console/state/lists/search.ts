@@ -1,8 +1,8 @@
 /** Two searches: the filter `/` keeps rows that contain each word, the palette `:` ranks fuzzy matches. */
 
-import { type Selector, selectorIn } from '../../presentation/selector.js';
+import { type Labels, type Selector, selectorIn } from '../../presentation/selector.js';
 
-/** Splits the filter of the model into selectors, such as `site=berlin`, `#edge` or `site in (a,b)`, and plain words. */
+/** Splits a filter into selectors, such as `site=berlin`, `#edge` or `site in (a,b)`, and plain words. */
 export function splitFilter(filter: string): {
   readonly selectors: readonly string[];
   readonly words: readonly string[];
@@ -14,12 +14,13 @@ export function splitFilter(filter: string): {
   return { selectors, words };
 }
 
+export function parsedSelectors(selectors: readonly string[]): readonly Selector[] {
+  return selectors.flatMap((text) => selectorIn(text) ?? []);
+}
+
 /** The entities that all selectors match. */
-export function selected<Row extends Parameters<Selector>[0]>(
-  entities: readonly Row[],
-  selectors: readonly string[],
-): readonly Row[] {
-  const tests = selectors.flatMap((text) => selectorIn(text) ?? []);
+export function selected<Row extends Labels>(entities: readonly Row[], selectors: readonly string[]): readonly Row[] {
+  const tests = parsedSelectors(selectors);
   return tests.length === 0 ? entities : entities.filter((entity) => tests.every((test) => test(entity)));
 }
 

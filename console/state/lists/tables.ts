@@ -11,7 +11,7 @@ import { keyFor } from '../../keys.js';
 import { backupColumns } from '../../presentation/columns/backups.js';
 import { changeColumns } from '../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../presentation/columns/column.js';
-import { entityColumns } from '../../presentation/columns/entities.js';
+import { entityColumns, labelColumn } from '../../presentation/columns/entities.js';
 import { incidentColumns } from '../../presentation/columns/incidents.js';
 import { memberColumns, memberRole, memberState } from '../../presentation/columns/members.js';
 import { operationColumns } from '../../presentation/columns/operations.js';
@@ -23,16 +23,18 @@ import {
   routerSync,
 } from '../../presentation/columns/routers.js';
 import { snapshotColumns } from '../../presentation/columns/snapshots.js';
+import { type LabelledRouter, selectedRouters } from '../../presentation/labelled-routers.js';
 import { changeText } from '../../presentation/past-changes.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import type { ContextRow } from '../clusters.js';
 import { contextColumns } from '../data/contexts.js';
 import { historyRows, knownIncidents } from '../data/history.js';
+import { routerRows } from '../data/router-entities.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { EventRow, HistoryRow, ListName, State } from '../state.js';
 import { eventColumns, historyColumns } from './event-columns.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
-import { selected } from './search.js';
+import { parsedSelectors, selected } from './search.js';
 
 export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
@@ -70,20 +72,40 @@ const members: Table<MemberRow> = {
   empty: () => 'No controller has been heard yet.',
 };
 
+const columnsOfRouters: readonly Column<RouterView, State>[] = [
+  ...pickColumns(routerColumns, ['id', 'state', 'sync', 'applied', 'position']),
+  behindColumn,
+  ...pickColumns(routerColumns, ['endpoints', 'version', 'controller', 'contact']),
+];
+
 const routers: Table<RouterView> = {
   rows: (state) => state.routers.views,
   id: (row) => row.id,
   search: (row) =>
     `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${row.version} ${row.connectedTo ?? ''}`,
-  columns: [
-    ...pickColumns(routerColumns, ['id', 'state', 'sync', 'applied', 'position']),
-    behindColumn,
-    ...pickColumns(routerColumns, ['endpoints', 'version', 'controller', 'contact']),
-  ],
+  columns: columnsOfRouters,
   follows: false,
   empty: (state) =>
     state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has connected yet.',
 };
+
+const routersWithTags: Table<LabelledRouter> = {
+  ...routers,
+  rows: routerRows,
+  select: (rows, selectors) => selectedRouters(rows, parsedSelectors(selectors)),
+  columns: ({ view }) => withTagColumns(view.tagColumns.get('router') ?? []),
+};
+
+/** The tags follow the id, and are the last columns to be left out. */
+function withTagColumns(tags: readonly string[]): readonly Column<LabelledRouter, State>[] {
+  if (tags.length === 0) return columnsOfRouters;
+  const labels = tags.map((tag, at) => labelColumn(tag, tag, at + 1, (row: LabelledRouter) => row.entity));
+  const others = columnsOfRouters.slice(1).map((column) => {
+    const dropOrder = column.key === 'position' ? 1 : column.dropOrder;
+    return dropOrder === undefined ? column : { ...column, dropOrder: dropOrder + tags.length };
+  });
+  return [routerColumns.id, ...labels, ...others];
+}
 
 const events: Table<EventRow> = {
   rows: (state) => state.events.paused ?? state.events.rows,
@@ -99,7 +121,7 @@ export const tables = {
   'overview.routers': routers,
   'overview.events': { ...events, rows: (state: State) => state.events.rows } satisfies Table<EventRow>,
   members,
-  routers,
+  routers: routersWithTags,
   model: {
     rows: (state: State) => state.model.entities,
     id: (row: Entity) => row.id,

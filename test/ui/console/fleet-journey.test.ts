@@ -60,6 +60,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   t.regex(await quorate('status'), /1 router rejects config web \(bad: .*\n.*quorate model undo r\d+@1/u);
   t.regex(await quorate('routers', '--offline'), /\nbad\t.*\trejected\tconfig \S+: the zone is .*full\n$/u);
   t.is(await quorate('routers', '-l', 'site=b', '-o', 'name'), 'bad\nmute\n');
+  t.regex(await quorate('routers', '-l', 'site=a', '-L', 'site'), /\tSITE\ngood\t.*\ta\n$/u);
   t.true((await quorate('status', '--json')).includes('change-rejected'));
 
   await terminal.sendKeys('7');

@@ -7,7 +7,20 @@ import type { Message } from '../../../console/state/messages.js';
 import { reduceAll } from '../../../console/state/reduce.js';
 import type { State } from '../../../console/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { answerOf, at, entityOf, healthyState, keys, stateAfter, statusOf, tick, typing } from './fixtures.js';
+import {
+  answerOf,
+  at,
+  changeEvent,
+  entityOf,
+  healthyState,
+  keys,
+  routerOf,
+  startAt,
+  stateAfter,
+  statusOf,
+  tick,
+  typing,
+} from './fixtures.js';
 import { fleet, following, rejectingState, rollout } from './fleet-fixtures.js';
 import { frameOf } from './frame.js';
 
@@ -86,6 +99,30 @@ test('the filter of the model selects by tag and attribute, beside words, and ke
   t.is(names('site in ('), '');
   t.is(filtered('site=paris').model.entities.length, 1);
   t.is(read(filtered('site=paris'), ...keys('esc')).model.entities.length, 3);
+});
+
+test('the list of routers selects by the tags of their entities, and shows a tag as a column', (t) => {
+  const routers = ['a', 'ab', 'b', 'stranger'].map((id) => routerOf(id));
+  const due = stateAfter(healthyState(), tick(startAt + 2_000));
+  const views = answerOf('routers.list', { verb: 'routers.list', params: {} }, { routers, more: false });
+  const listed = read(stateAfter(due, views), ...keys('3'), tick(startAt + 2_100));
+  const ids = (filter: string): readonly string[] =>
+    shownRows(stateAfter(listed, ...keys('/'), ...typing(filter), ...keys('enter')), 'routers').rows.map(
+      ({ id }) => id,
+    );
+  t.deepEqual(['site=berlin', 'site!=berlin', '#edge !ab', 'str'].map(ids), [['a', 'b'], ['ab'], ['a'], ['stranger']]);
+  const shown = stateAfter(listed, ...keys(':'), ...typing('column site'), ...keys('enter'));
+  t.regex(frameOf(shown), /Router +site +State.*\n.*a +berlin.*\n.*ab +paris.*\n.*b +berlin.*\n.*stranger +- /u);
+});
+
+test('the list of the model stays in the order of names when an event changes it', (t) => {
+  const renamed = entityOf('router', 'a', { name: 'z', version: 2 });
+  const events: Message = { type: 'events', events: [changeEvent(20_000, renamed, 0)] };
+  const { model } = stateAfter(read(healthyState(), ...keys('4')), events);
+  t.deepEqual(
+    model.entities.map(({ name }) => name),
+    ['ab', 'b', 'z'],
+  );
 });
 
 test('a tag becomes a column that can be sorted, and the same command hides it', (t) => {

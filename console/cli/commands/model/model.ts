@@ -21,6 +21,7 @@ import { printList, type Shown } from '../../output/watch.js';
 import { readCluster } from '../cluster/cluster-view.js';
 import { argument, defineCommand, defineGroup, usageError } from '../command.js';
 import { withSession } from '../session.js';
+import { tagColumnsOf, tagColumnsSetting } from './tag-columns.js';
 
 export type Written = ApiResult<'model.create'>;
 
@@ -94,15 +95,7 @@ export const modelListCommand = defineCommand({
       describe: "Only entities with these tags, role attributes or fields, such as site=berlin,tier!=db or '#edge'",
       schema: repeated(anyText),
     }),
-    tagColumns: setting({
-      flag: 'tag-columns',
-      alias: 'L',
-      placeholder: 'KEYS',
-      repeatable: true,
-      group: 'Options',
-      describe: 'Show these tags or fields as columns, such as site,spec.cost',
-      schema: repeated(anyText),
-    }),
+    tagColumns: tagColumnsSetting,
     limit: setting({
       flag: 'limit',
       placeholder: 'N',
@@ -126,7 +119,7 @@ export const modelListCommand = defineCommand({
   ],
   async run(context, given) {
     const selects = given.selector.length === 0 ? () => true : parseSelector(given.selector.join(','));
-    const labels = given.tagColumns.flatMap((keys) => keys.split(',')).filter((key) => key !== '');
+    const labels = tagColumnsOf(given);
     if (given.kind === undefined && given.selector.length + labels.length > 0)
       throw usageError('-l and -L need a kind', 'Name it: quorate model list router -l site=berlin');
     return withSession(context, given, async ({ client }) => {

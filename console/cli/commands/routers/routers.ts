@@ -1,11 +1,19 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
-import { isRejecting, routerColumns } from '../../../presentation/columns/routers.js';
+import { labelColumn } from '../../../presentation/columns/entities.js';
+import { isRejecting, type RouterReading, routerColumns } from '../../../presentation/columns/routers.js';
 import { byText, plural } from '../../../presentation/format.js';
-import { parseSelector, type Selector } from '../../../presentation/selector.js';
+import {
+  type LabelledRouter,
+  labelledRouters,
+  selectedRouters,
+  withoutEntity,
+} from '../../../presentation/labelled-routers.js';
+import { parseSelector } from '../../../presentation/selector.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -13,6 +21,7 @@ import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
+import { tagColumnsOf, tagColumnsSetting } from '../model/tag-columns.js';
 import { withSession } from '../session.js';
 
 const pageLimit = 500;
@@ -37,6 +46,7 @@ export const routersCommand = defineCommand({
       describe: "Only routers whose entity has these tags or role attributes, such as site=berlin or '#edge'",
       schema: repeated(anyText),
     }),
+    tagColumns: tagColumnsSetting,
     offline: setting({
       flag: 'offline',
       group: 'Options',
@@ -48,30 +58,29 @@ export const routersCommand = defineCommand({
   },
   examples: [
     { comment: 'All of them', line: 'quorate routers' },
-    { comment: 'Those at one site', line: 'quorate routers -l site=berlin' },
+    { comment: 'Those at one site, with their racks', line: 'quorate routers -l site=berlin -L rack' },
     { comment: 'Those that need attention, refreshed every second', line: 'quorate routers --offline --watch' },
     { comment: 'How many are in sync', line: "quorate routers --json | jq '[.routers[] | select(.inSync)] | length'" },
   ],
   async run(context, given) {
     const selectors = given.selector.map(parseSelector);
+    const needsEntities = selectors.length + given.tagColumns.length > 0;
     return withSession(context, given, async ({ client }) => {
-      await printList(context, given, async () => shown(context.out, await selectedRouters(client, selectors), given));
+      await printList(context, given, async () => {
+        const routers = labelledRouters(await allRouters(client), needsEntities ? await routerEntities(client) : []);
+        return shown(context.out, selectedRouters(routers, selectors), given);
+      });
     });
   },
 });
 
-/** Tags belong to a router's entity, so a router without an entity matches no selector. */
-async function selectedRouters(client: ApiClient, selectors: readonly Selector[]): Promise<readonly RouterView[]> {
-  const routers = await allRouters(client);
-  if (selectors.length === 0) return routers;
-  const ids = new Set<string>();
-  for (let after: string | undefined, more = true; more; ) {
-    const page = await client.request('model.list', { kind: 'router', after, limit: pageLimit });
-    for (const entity of page.entities) if (selectors.every((matches) => matches(entity))) ids.add(entity.id);
-    after = page.entities.at(-1)?.id;
-    more = page.more && after !== undefined;
+async function routerEntities(client: ApiClient): Promise<readonly Entity[]> {
+  const found: Entity[] = [];
+  for (;;) {
+    const page = await client.request('model.list', { kind: 'router', after: found.at(-1)?.id, limit: pageLimit });
+    found.push(...page.entities);
+    if (!page.more || page.entities.length === 0) return found;
   }
-  return routers.filter(({ id }) => ids.has(id));
 }
 
 async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
@@ -85,8 +94,13 @@ async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
 
 function shown(
   out: Output,
-  all: readonly RouterView[],
-  given: { readonly filter: string | undefined; readonly offline: boolean; readonly selector: readonly string[] },
+  all: readonly LabelledRouter[],
+  given: {
+    readonly filter: string | undefined;
+    readonly offline: boolean;
+    readonly selector: readonly string[];
+    readonly tagColumns: readonly string[];
+  },
 ): { json: unknown; lines: readonly string[] } {
   const routers = all.filter(
     (each) =>
@@ -96,7 +110,7 @@ function shown(
   const online = all.filter((each) => each.online).length;
   const inSync = all.filter((each) => each.online && each.inSync).length;
   const rejecting = all.filter(isRejecting).length;
-  const json = { known: all.length, online, inSync, routers };
+  const json = { known: all.length, online, inSync, routers: routers.map(withoutEntity) };
   const head =
     all.length === 0
       ? `No router ${given.selector.length === 0 ? '' : 'that matches the selector '}has connected yet.`
@@ -107,13 +121,13 @@ function shown(
       : tableLines(
           out,
           routers.toSorted((a, b) => byText(a.id, b.id)),
-          columns(out),
+          columns(out, tagColumnsOf(given)),
         );
   if (out.format === 'name') return { json, lines: table };
   return { json, lines: [head, ...(table.length === 0 ? [] : ['', ...table])] };
 }
 
-function columns(out: Output): readonly Column<RouterView>[] {
+function columns(out: Output, tags: readonly string[]): readonly Column<LabelledRouter>[] {
   const now = Date.now();
   const shared = pickColumns(routerColumns, [
     'id',
@@ -129,5 +143,6 @@ function columns(out: Output): readonly Column<RouterView>[] {
     'applied',
     'rejected',
   ]);
-  return printedColumns(out, shared, { now, routers: { readAt: now } });
+  const labels = tags.map((tag) => labelColumn(tag, tag, undefined, (row: LabelledRouter) => row.entity));
+  return printedColumns<LabelledRouter, RouterReading>(out, [...shared, ...labels], { now, routers: { readAt: now } });
 }
