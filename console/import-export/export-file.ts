@@ -7,6 +7,7 @@
 import * as z from 'zod';
 import { compiled } from '../../messaging/compiled-schema.js';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
+import { isJsonMap } from '../../messaging/kinds/document.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
@@ -114,13 +115,27 @@ function parseJson(text: string, where: string): unknown {
   try {
     const value: unknown = JSON.parse(text);
     // Our own exports contain exact numbers, so skip the slower check of each number.
-    return isExport([value]) ? value : JSON.parse(text, exactNumber);
+    return isExport([value]) ? value : withNumbersInData(JSON.parse(text, exactNumber), value);
   } catch (error) {
     const reason = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
     throw (
       invisibleCause(text, where, 'import-invalid') ?? invalidImport(`${where} is neither JSON nor YAML: ${reason}`)
     );
   }
+}
+
+/** Within the data of a config and within a schema, `0.50` is a number and no text, so those come from the plain reading. */
+function withNumbersInData(exact: unknown, plain: unknown): unknown {
+  const itemsOf = (file: unknown, list: string): readonly unknown[] =>
+    isJsonMap(file) && Array.isArray(file[list]) ? file[list] : [];
+  for (const [list, field] of Object.entries({ configs: 'data', configTypes: 'schema' })) {
+    const sources = itemsOf(plain, list);
+    for (const [at, item] of itemsOf(exact, list).entries()) {
+      const source = sources[at];
+      if (isJsonMap(item) && isJsonMap(source)) Object.assign(item, { [field]: source[field] });
+    }
+  }
+  return exact;
 }
 
 export function isExport(documents: readonly unknown[]): boolean {

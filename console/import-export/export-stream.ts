@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { repeatedJsonKey } from '../typed-json.js';
-import { parseYaml } from '../typed-yaml.js';
+import { exactNumber, parseYaml } from '../typed-yaml.js';
 import { exportFormat } from './export-file.js';
 
 export interface ExportItem {
@@ -71,10 +71,11 @@ function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
 
 function parseLine(text: string): unknown {
   const value: unknown = JSON.parse(text);
-  // A line that is written exactly as its value prints has no repeated key.
-  if (JSON.stringify(value) !== text.trimStart() && repeatedJsonKey(text) !== null)
-    throw new SyntaxError('repeated key');
-  return value;
+  const printed = JSON.stringify(value);
+  // A line that is written exactly as its value prints has no repeated key, and no number that loses digits.
+  if (printed === text.trimStart()) return value;
+  if (repeatedJsonKey(text) !== null) throw new SyntaxError('repeated key');
+  return JSON.stringify(JSON.parse(text, exactNumber)) === printed ? value : parseYaml(text, { hasRoles: true });
 }
 
 function* yamlItems(lines: Iterable<string>, first: string): Generator<ExportItem, boolean> {

@@ -84,7 +84,9 @@ function fromTable(text: string, where: string, given: string | undefined): Mani
 
 function fromDocuments(text: string, where: string, kind: string | undefined): readonly Manifest[] {
   const manifestsOf = (document: YamlDocument): readonly Manifest[] =>
-    entitiesIn(document).map((each) => manifestOf(readDocument(each, where), each.lineOf, where, kind));
+    entitiesIn(document).map((each) =>
+      manifestOf(readDocument(withoutEmptyMaps(each), where), each.lineOf, where, kind),
+    );
   const streamed: Manifest[] = [];
   // The parser of YAML would need minutes for a large export as JSON.
   const isStreamed =
@@ -110,6 +112,12 @@ function entitiesIn(document: YamlDocument): readonly YamlDocument[] {
   const key = 'kind' in value ? undefined : ['entities', 'entity'].find((each) => each in value);
   if (key !== undefined) return inner(key, value[key]);
   return value['format'] === exportFormat ? [] : [document];
+}
+
+/** Deleting the last line below `tags:` or `spec:` leaves a null in YAML. */
+function withoutEmptyMaps({ value, lineOf }: YamlDocument): YamlDocument {
+  const isKept = ([key, each]: readonly [string, unknown]): boolean => each !== null || !['tags', 'spec'].includes(key);
+  return { value: isJsonMap(value) ? Object.fromEntries(Object.entries(value).filter(isKept)) : value, lineOf };
 }
 
 function manifestOf(

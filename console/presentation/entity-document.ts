@@ -12,6 +12,7 @@ import {
   entityIdSchema,
   entityKindSchema,
   entityNameSchema,
+  specFields,
 } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
 import { type YamlDocument, yamlDocuments, yamlError } from '../typed-yaml.js';
@@ -59,8 +60,11 @@ function documentsIn(source: string, where: string): readonly EntityDocument[] {
 export function readDocument({ value, lineOf }: YamlDocument, where: string): EntityDocument {
   const result = documentSchema.safeParse(value, plainWords);
   if (result.success) return Object.assign(typedFields(result.data), { line: lineOf() });
-  const line = lineOf(result.error.issues[0]?.path.map(String));
-  throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}`);
+  const [issue] = result.error.issues;
+  const unknownKey = issue?.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [];
+  const line = lineOf([...(issue?.path.map(String) ?? []), ...unknownKey]);
+  const known = issue?.path[0] === 'kind' ? ` (${Object.keys(specFields).join(', ')})` : '';
+  throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}${known}`);
 }
 
 function typedFields({ tags, spec, ...rest }: z.infer<typeof documentSchema>): EntityDocument {

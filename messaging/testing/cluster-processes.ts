@@ -66,27 +66,24 @@ export class ClusterProcesses {
     const isAlone = controllers === 1 && this.options.founding !== true;
     // The first release knows no other way.
     const joined = this.options.joined === true || this.options.launch?.main !== undefined || isAlone;
-    await (joined ? this.#joinOneByOne(ids) : this.#beginTogether(ids));
+    if (joined) return this.#joinOneByOne(ids);
+    await this.startFounders(ids);
+    await this.untilMembers(ids);
   }
 
-  /** Starts controllers that begin one cluster by themselves, and does not wait for that. */
+  /** Starts controllers that begin one cluster together. Resolves before they have a leader. */
   async startFounders(ids: readonly string[]): Promise<void> {
     const expect = ['--bootstrap-expect', String(ids.length)];
     const [always, once] = this.options.founding === true ? [expect, []] : [[], expect];
     await Promise.all(ids.map((id) => this.startController(id, always, once)));
-  }
-
-  async untilMembers(ids: readonly string[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.untilHeard(id, ({ state }) => state === 'member', 'become a member')));
-  }
-
-  async #beginTogether(ids: readonly string[]): Promise<void> {
-    await this.startFounders(ids);
     // Saves the seconds for which the first founder would listen for routers. It is refused if the cluster has begun.
     const [first = ''] = ids;
     await this.untilHeard(first, ({ state }) => state !== 'starting', 'start');
     await this.api.request('cluster.bootstrap', {}, { node: first }).catch(() => undefined);
-    await this.untilMembers(ids);
+  }
+
+  async untilMembers(ids: readonly string[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.untilHeard(id, ({ state }) => state === 'member', 'become a member')));
   }
 
   async #joinOneByOne([first = '', ...others]: readonly string[]): Promise<void> {
