@@ -24,6 +24,7 @@ import { SpokenFor } from './components/line.js';
 import { ThemeProvider } from './components/theme-context.js';
 import { ViewportContext, viewportOf } from './components/viewport.js';
 import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
+import { footerOf, headerOf } from './frame-selectors.js';
 import { Moment } from './history.js';
 import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
 import { Member } from './member.js';
@@ -43,7 +44,7 @@ export function Screens({ state }: { readonly state: State }) {
     <ThemeProvider value={themeFor(state.theme, state.colorDepth)}>
       <SpokenFor.Provider value={state.view}>
         <ViewportContext.Provider value={viewportOf(state)}>
-          <Frame state={state}>
+          <Frame rows={state.size.rows} header={headerOf(state)} footer={footerOf(state)}>
             <Body state={state} />
           </Frame>
         </ViewportContext.Provider>

@@ -5,7 +5,7 @@ import { cells, cutMiddle } from '../../presentation/text.js';
 import { clusterText } from '../../state/data/contexts.js';
 import type { TextInput } from '../../state/input/text-input.js';
 import type { State } from '../../state/state.js';
-import { inputSpans } from './frame.js';
+import { inputSpans } from './input.js';
 import type { Spans } from './line.js';
 import type { Viewport } from './viewport.js';
 
