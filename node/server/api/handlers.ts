@@ -46,7 +46,7 @@ import { Rollouts } from './rollouts.js';
 import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */
-export interface HandlerSources {
+export interface HandlerParts {
   readonly replica: Pick<LocalReplica, 'current' | 'handOver'>;
   readonly services: {
     readonly routers: RouterService | undefined;
@@ -71,25 +71,25 @@ const resultsRememberedMax = 64;
 /** Bytes read for one answer; NATS carries no more by default. */
 const pageBytesMax = 1024 * 1024;
 
-export function createHandlers(context: Context, sources: HandlerSources): ApiHandlers {
+export function createHandlers(context: Context, parts: HandlerParts): ApiHandlers {
   const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
   // Requests get a process of their own for the folder of scheduled backups, so that they do not wait for a backup.
   const scheduleFolder = config.backup && context.openBackupFolder(config.backup.directory);
 
   function replica(): Replica {
-    const running = state.now === 'removed' ? undefined : sources.replica.current;
+    const running = state.now === 'removed' ? undefined : parts.replica.current;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function operations(): OperationService {
-    const running = sources.services.operations;
+    const running = parts.services.operations;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function routerService(): RouterService {
-    const running = sources.services.routers;
+    const running = parts.services.routers;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
@@ -123,10 +123,10 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
   }
 
-  const ownKey = new OwnKey(context, sources.replica);
+  const ownKey = new OwnKey(context, parts.replica);
   const repeats = new Idempotency(resultsRememberedMax);
   const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
-  const hashes = new ModelHashes({ storage, clock, replica });
+  const hashes = new ModelHashes(context, { replica });
 
   /** Waits until the model may be read such that everything committed before is seen. */
   function linearizable(stale: boolean): Promise<void> {
@@ -162,7 +162,7 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
   });
 
   return {
-    'status.get': () => sources.report.status(),
+    'status.get': () => parts.report.status(),
 
     'members.list': async () => {
       await readBarrier(replica());
@@ -254,18 +254,18 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
     'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),
 
     'model.compare': () => {
-      sources.services.compareModelsNow();
+      parts.services.compareModelsNow();
       return {};
     },
 
-    'loss.acknowledge': (_params, { from }) => ({ acknowledged: sources.watches.lostPast.acknowledge(from) }),
+    'loss.acknowledge': (_params, { from }) => ({ acknowledged: parts.watches.lostPast.acknowledge(from) }),
 
     'key.get': () => ownKey.describe(),
     'key.create': () => ownKey.create(),
     'key.switch': (params) => ownKey.switchTo(params),
 
     'cluster.bootstrap': () => {
-      sources.founding.overruleSigns();
+      parts.founding.overruleSigns();
       return {};
     },
 
@@ -308,28 +308,28 @@ export function createHandlers(context: Context, sources: HandlerSources): ApiHa
       repeats.once('snapshot.open', requestId, stale, async () => {
         if (state.absence !== 'data-dir-lost') position();
         if (!stale) await readBarrier(replica());
-        return sources.downloads.open(requestId);
+        return parts.downloads.open(requestId);
       }),
-    'snapshot.read': (params) => sources.downloads.read(params),
-    'metrics.recent': () => sources.recentMetrics.answer(),
+    'snapshot.read': (params) => parts.downloads.read(params),
+    'metrics.recent': () => parts.recentMetrics.answer(),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
       repeats.once('recovery.begin', requestId, params, () =>
-        sources.recovery.begin(params, { id: requestId, requestedBy: from, origin }),
+        parts.recovery.begin(params, { id: requestId, requestedBy: from, origin }),
       ),
     'restore.stage': async (params) => {
       if (replica().leadership().role !== 'leader') throw new QuorateError('not-leader');
-      const { restoreFiles } = sources;
+      const { restoreFiles } = parts;
       const others = membersOf(configuration()).filter((id) => id !== nodeId);
       if (params.chunk === undefined) await restoreFiles.fetchFromOthers(params, others);
       return restoreFiles.stage(params, nodeId);
     },
     'restore.take': (params) => {
       replica();
-      return sources.restoreFiles.take(params);
+      return parts.restoreFiles.take(params);
     },
 
-    'history.list': (params) => sources.history.page(params),
+    'history.list': (params) => parts.history.page(params),
 
     'log.level': ({ level, forMs }, { requestId, from }) => {
       return level === undefined ? logLevels.view : logLevels.set(level, `asked for by ${from} (${requestId})`, forMs);

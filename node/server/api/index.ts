@@ -5,7 +5,7 @@
 
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
-import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
+import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import {
@@ -15,18 +15,11 @@ import {
   apiRequestSchema,
   isBatched,
 } from '../../../messaging/schemas/api.js';
-import {
-  anyControllerQueue,
-  isOwnInbox,
-  type Role,
-  type Subjects,
-  subjectRest,
-  subjectToken,
-} from '../../../messaging/subjects.js';
+import { anyControllerQueue, isOwnInbox, type Role, subjectRest, subjectToken } from '../../../messaging/subjects.js';
+import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';
-import type { Log } from '../log/index.js';
 import { type Asked, type DispatchOptions, dispatch, isVerb } from './dispatch.js';
 
 /** A result to encode and send. */
@@ -35,17 +28,6 @@ interface Due {
   /** `batch` for the answers to a batch. */
   readonly verb: string;
   readonly result: unknown;
-}
-
-export interface ApiServerOptions extends Pick<DispatchOptions, 'protocol'> {
-  readonly connection: NatsConnection;
-  readonly subjects: Subjects;
-  readonly nodeId: string;
-  readonly log: Log;
-  /** Limit for one sender; further requests are refused as `overloaded`. */
-  readonly requestsPerSecondMax?: number;
-  /** A monotonic clock, in milliseconds. */
-  readonly now?: () => number;
 }
 
 /** Roles that may use the API. */
@@ -74,7 +56,7 @@ const maxPayloadDefault = 1024 * 1024;
 export type LeaderSubject = 'untested' | 'works' | 'denied';
 
 export class ApiServer {
-  readonly #options: ApiServerOptions;
+  readonly #context: Context;
   readonly #subscriptions: Subscription[] = [];
   #handlers: DispatchOptions['handlers'] | undefined;
   #leader: Subscription | undefined;
@@ -91,10 +73,10 @@ export class ApiServer {
   /** Refused requests by error code. */
   readonly refusedBy: Record<string, number> = {};
 
-  constructor(options: ApiServerOptions) {
-    this.#options = options;
-    const now = options.now ?? (() => performance.now());
-    const perSecondMax = options.requestsPerSecondMax ?? requestsPerSecondMaxDefault;
+  constructor(context: Context) {
+    this.#context = context;
+    const now = () => context.clock.monotonicMs();
+    const perSecondMax = context.config.requestsPerSecondMax ?? requestsPerSecondMaxDefault;
     this.#limits = new SenderLimits({ perSecondMax, sendersMax, now });
     this.#refusals = new SenderLimits({ perSecondMax: refusalsPerSecondMax, sendersMax, now });
     const waiting = { waitingMax: requestsMax, waitingOfSenderMax: requestsOfSenderMax, perTurnMsMax, now };
@@ -130,7 +112,7 @@ export class ApiServer {
   start(handlers: DispatchOptions['handlers']): void {
     if (this.#subscriptions.length > 0) return;
     this.#handlers = handlers;
-    const { subjects, nodeId } = this.#options;
+    const { subjects, nodeId } = this.#context;
     this.#subscriptions.push(this.#subscribe(subjects.apiTo(nodeId)), this.#subscribe(subjects.apiTo('all')));
   }
 
@@ -141,7 +123,7 @@ export class ApiServer {
   setServing(serving: boolean): void {
     if (serving === (this.#any !== undefined)) return;
     if (serving) {
-      this.#any = this.#subscribe(this.#options.subjects.apiTo('any'), anyControllerQueue);
+      this.#any = this.#subscribe(this.#context.subjects.apiTo('any'), anyControllerQueue);
     } else {
       this.#any?.drain().catch(() => undefined);
       this.#any = undefined;
@@ -162,7 +144,7 @@ export class ApiServer {
     if (leading === (this.#leader !== undefined)) return;
     this.#leaderSubject = 'untested';
     if (leading) {
-      this.#leader = this.#options.connection.subscribe(this.#options.subjects.apiTo('leader'), {
+      this.#leader = this.#context.connection.subscribe(this.#context.subjects.apiTo('leader'), {
         callback: (error, message) => {
           if (error === null) {
             this.#leaderSubject = 'works';
@@ -190,11 +172,11 @@ export class ApiServer {
 
   #dispatch(body: unknown, asked: Asked): unknown {
     if (this.#handlers === undefined) throw new QuorateError('behind', 'this controller is still starting');
-    return dispatch(body, asked, { handlers: this.#handlers, protocol: this.#options.protocol });
+    return dispatch(body, asked, { handlers: this.#handlers, protocol: this.#context.protocol });
   }
 
   #subscribe(subject: string, queue?: string): Subscription {
-    return this.#options.connection.subscribe(subject, {
+    return this.#context.connection.subscribe(subject, {
       queue,
       callback: (error, message) => {
         if (error === null) this.#take(message);
@@ -217,7 +199,7 @@ export class ApiServer {
     this.refusedBy['overloaded'] = (this.refusedBy['overloaded'] ?? 0) + 1;
     if (this.#refusals.take(from) > 0) return;
     const error = new QuorateError('overloaded', undefined, { details: { retryAfterMs } }).toWire();
-    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#options.nodeId, error }));
+    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#context.nodeId, error }));
   }
 
   #begin(message: Msg): boolean {
@@ -237,7 +219,7 @@ export class ApiServer {
 
   /** Sends the answer once the whole result has been read. Returns false until then. */
   #answer({ message, verb, result }: Due): boolean {
-    const { nodeId: node, connection, log } = this.#options;
+    const { nodeId: node, connection, log } = this.#context;
     try {
       if (this.#stopped && typeof result === 'function') throw new QuorateError('stopping');
       const read: unknown = typeof result === 'function' ? result() : result;
@@ -278,7 +260,7 @@ export class ApiServer {
   }
 
   async #answerInBatch(request: unknown, asked: Asked): Promise<ApiBatchAnswer> {
-    const { log } = this.#options;
+    const { log } = this.#context;
     try {
       const result = await this.#dispatch(request, asked);
       if (log.writes('debug')) log.debug('answered a request', describe(request, asked));
@@ -290,7 +272,7 @@ export class ApiServer {
 
   #refuse(message: Msg, cause: unknown): void {
     const error = this.#refusal(cause, askedBy(message), () => requestIn(message));
-    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#options.nodeId, error }));
+    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#context.nodeId, error }));
   }
 
   /** Counts and logs a refusal. */
@@ -298,7 +280,7 @@ export class ApiServer {
     const error = forWhomItWasMeant(asked, toQuorateError(cause));
     this.counters.refused += 1;
     this.refusedBy[error.code] = (this.refusedBy[error.code] ?? 0) + 1;
-    const { log } = this.#options;
+    const { log } = this.#context;
     if (error.code === 'internal')
       log.error('request-failed', 'a request failed', {
         ...request(),
@@ -310,13 +292,13 @@ export class ApiServer {
   }
 
   #respond(message: Msg, answer: Uint8Array | string): void {
-    const { subjects } = this.#options;
+    const { subjects } = this.#context;
     if (!isOwnInbox(subjects, message.reply, askers, senderOf(message))) return;
     try {
       message.respond(answer);
     } catch (error) {
       // The connection is closed.
-      this.#options.log.warn('answer-not-sent', 'an answer could not be sent', {
+      this.#context.log.warn('answer-not-sent', 'an answer could not be sent', {
         ...requestIn(message),
         error: String(error),
       });

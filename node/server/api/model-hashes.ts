@@ -1,27 +1,29 @@
 /** Answers `model.hash` with the hash of this member's model at exactly the requested index, so that members can be compared. */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
-import type { PreparedHash, Storage } from '../../storage/index.js';
+import type { PreparedHash } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
 
 type Answer = ApiResult<'model.hash'>;
 
-export interface ModelHashesOptions {
-  readonly storage: Storage;
-  readonly clock: Clock;
-  replica(): Replica;
+export interface ModelHashesParts {
+  /** @throws QuorateError if this controller has no model. */
+  readonly replica: () => Replica;
 }
 
 export class ModelHashes {
-  readonly #options: ModelHashesOptions;
+  readonly #context: Context;
+  readonly #parts: ModelHashesParts;
 
-  constructor(options: ModelHashesOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: ModelHashesParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   async answer({ index, waitMs }: ApiParsedParams<'model.hash'>): Promise<Answer> {
-    const { storage, replica } = this.#options;
+    const { storage } = this.#context;
+    const { replica } = this.#parts;
     if (index !== undefined && index < replica().appliedIndex) return this.#missed();
     const prepared = await storage.prepareHash();
     const hasBegun = await this.#begin(prepared, index, waitMs);
@@ -32,8 +34,8 @@ export class ModelHashes {
 
   /** Begins when the model reaches `index`, or at once without one. */
   #begin(prepared: PreparedHash, index: number | undefined, waitMs: number): Promise<boolean | 'missed'> {
-    const { clock } = this.#options;
-    const replica = this.#options.replica();
+    const { clock } = this.#context;
+    const replica = this.#parts.replica();
     const applied = replica.appliedIndex;
     if (index === undefined || index === applied) return Promise.resolve(prepared.begin());
     return new Promise((resolve) => {
@@ -51,7 +53,7 @@ export class ModelHashes {
   }
 
   #missed(): Answer {
-    const position = this.#options.storage.model.meta()?.position;
+    const position = this.#context.storage.model.meta()?.position;
     if (position === undefined) throw new QuorateError('not-a-member');
     return { position, sha256: null };
   }

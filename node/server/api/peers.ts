@@ -7,12 +7,13 @@ import type { PeerVerb } from '../../member/transport/index.js';
 import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../member/transport/peer-messages.js';
 import type { History } from '../history/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
-import { clusterPlanSchema, type Founding, promiseAskSchema } from '../start/bootstrap-expect.js';
+import { type Founding, promiseAskSchema } from '../start/bootstrap-expect.js';
 import type { Candidate } from '../start/candidate.js';
+import { clusterPlanSchema } from '../start/cluster-plan.js';
 import type { Recovery } from '../start/recovery.js';
 
 /** The parts of a controller that answer other controllers. */
-export interface PeerSources {
+export interface PeerParts {
   readonly candidate: Pick<Candidate, 'probe' | 'membership' | 'prepare' | 'comeBack' | 'release'>;
   readonly founding: Founding;
   readonly recovery: Recovery;
@@ -29,7 +30,7 @@ interface PeerRequest {
 }
 
 /** A handler without a result of its own is answered with this controller's membership. */
-type PeerHandler = (sources: PeerSources, request: PeerRequest) => unknown;
+type PeerHandler = (parts: PeerParts, request: PeerRequest) => unknown;
 
 const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'snapshot.describe': ({ snapshotServer }, { body }) => snapshotServer.describe(body),
@@ -54,15 +55,10 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
 };
 
 /** Answers one request of another controller. An unknown verb comes from a newer version. */
-export async function answerPeer(
-  sources: PeerSources,
-  from: string,
-  verb: string,
-  body: Uint8Array,
-): Promise<Uint8Array> {
+export async function answerPeer(parts: PeerParts, from: string, verb: string, body: Uint8Array): Promise<Uint8Array> {
   if (!Object.hasOwn(peerHandlers, verb))
     throw new QuorateError('unknown-verb', `this controller does not answer ${verb}`);
   const read: PeerRequest['read'] = (schema) => validate(schema, decode(body), 'invalid-request', verb);
-  const result = await peerHandlers[verb as PeerVerb](sources, { from, body, read });
-  return result instanceof Uint8Array ? result : encode(result ?? sources.candidate.membership());
+  const result = await peerHandlers[verb as PeerVerb](parts, { from, body, read });
+  return result instanceof Uint8Array ? result : encode(result ?? parts.candidate.membership());
 }

@@ -6,14 +6,8 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { Clock } from '../../member/clock.js';
-import { type SnapshotFile, type Storage, transferFolderName } from '../../storage/index.js';
-
-export interface DownloadOptions {
-  readonly storage: Pick<Storage, 'createSnapshot' | 'readSnapshotChunk'>;
-  readonly clock: Pick<Clock, 'after'>;
-  readonly dataDirectory: string;
-}
+import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
 
 /** Each download takes as much disk space as the model. */
 export const downloadsMax = 2;
@@ -23,14 +17,14 @@ export const downloadIdleMsMax = 60_000;
 const pieceBytes = 192 * 1024;
 
 export class SnapshotDownloads {
-  readonly #options: DownloadOptions;
+  readonly #context: Context;
   readonly #open = new Map<string, { readonly file: SnapshotFile; cancelExpiry: () => void }>();
   #writing = 0;
   #made = 0;
   #stopped = false;
 
-  constructor(options: DownloadOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Writes a snapshot for the request with this id. @throws QuorateError `overloaded` */
@@ -40,7 +34,7 @@ export class SnapshotDownloads {
         remedy: 'Try again in a minute, or ask another controller with --node ID.',
         details: { retryAfterMs: 1_000 },
       });
-    const { storage, dataDirectory } = this.#options;
+    const { storage, dataDirectory } = this.#context;
     this.#made += 1;
     this.#writing += 1;
     const path = join(dataDirectory, transferFolderName, `download-${this.#made}.snapshot`);
@@ -66,7 +60,7 @@ export class SnapshotDownloads {
     }
     download.cancelExpiry = this.#expire(id);
     return {
-      data: Buffer.from(this.#options.storage.readSnapshotChunk(download.file, offset, pieceBytes)).toString('base64'),
+      data: Buffer.from(this.#context.storage.readSnapshotChunk(download.file, offset, pieceBytes)).toString('base64'),
     };
   }
 
@@ -79,7 +73,7 @@ export class SnapshotDownloads {
   }
 
   #expire(id: string): () => void {
-    return this.#options.clock.after(downloadIdleMsMax, () => this.#delete(id));
+    return this.#context.clock.after(downloadIdleMsMax, () => this.#delete(id));
   }
 
   #delete(id: string): void {

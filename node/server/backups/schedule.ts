@@ -6,34 +6,15 @@
  * result of the last backup; a failed or overdue backup raises an alarm.
  */
 import { rm } from 'node:fs/promises';
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import type { ModelMeta } from '../../model/index.js';
-import type { BackupFolder, SnapshotFile, SnapshotManifest, SnapshotOrigin } from '../../storage/index.js';
+import { type SnapshotFile, type SnapshotManifest, transferFolderName } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
+import type { Context } from '../context/index.js';
 import { expired, newestFirst } from './retention.js';
-
-export interface BackupOptions {
-  readonly schedule: BackupSchedule;
-  readonly cluster: string;
-  readonly nodeId: string;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly alarms: Alarms;
-  /** Undefined if there is no model to back up. */
-  readonly meta: () => ModelMeta | undefined;
-  readonly create: (path: string, origin: SnapshotOrigin, sequence: number) => Promise<SnapshotFile>;
-  /** The folder of the schedule. */
-  readonly folder: Pick<BackupFolder, 'run' | 'close'>;
-  /** A path in the data directory for the snapshot, until it is copied. */
-  readonly localPath: string;
-  readonly onChange: () => void;
-}
 
 interface OwnBackup {
   readonly path: string;
@@ -55,7 +36,9 @@ const failedKey = 'backup-failed';
 const overdueKey = 'backup-overdue';
 
 export class ScheduledBackups {
-  readonly #options: BackupOptions;
+  readonly #context: Context;
+  readonly #schedule: BackupSchedule;
+  readonly #folder: ReturnType<Context['openBackupFolder']>;
   #last: BackupStatus['last'] = null;
   #failure: BackupStatus['failure'] = null;
   #nextAt: number;
@@ -67,15 +50,17 @@ export class ScheduledBackups {
   /** The file system on which the folder was found; undefined until it was found once. */
   #device: number | undefined;
 
-  constructor(options: BackupOptions) {
-    this.#options = options;
-    this.#nextAt = options.clock.now() + firstAfterMs;
-    this.#waitingSinceMs = options.clock.monotonicMs();
+  constructor(context: Context, schedule: BackupSchedule) {
+    this.#context = context;
+    this.#schedule = schedule;
+    this.#folder = context.openBackupFolder(schedule.directory);
+    this.#nextAt = context.clock.now() + firstAfterMs;
+    this.#waitingSinceMs = context.clock.monotonicMs();
   }
 
   /** Continues the schedule of this controller's last run, from the files in the folder. */
   async start(): Promise<void> {
-    const { clock, log } = this.#options;
+    const { clock, log } = this.#context;
     this.#stopLooking = clock.every(lookEveryMs, () => this.#look());
     try {
       await this.#findLast();
@@ -83,10 +68,10 @@ export class ScheduledBackups {
       log.warn('backups-unreadable', 'the folder for backups cannot be read', { error: toQuorateError(error).message });
     }
     if (this.#stopLooking === undefined) return;
-    const { everyMs } = this.#options.schedule;
+    const { everyMs } = this.#schedule;
     const age = this.#last === null ? everyMs : clock.now() - this.#last.at;
     // After a clock was set back, the next backup must not be delayed for ever.
-    this.#schedule(Math.max(Math.min(firstAfterMs, everyMs), age < 0 ? 0 : everyMs - age));
+    this.#plan(Math.max(Math.min(firstAfterMs, everyMs), age < 0 ? 0 : everyMs - age));
   }
 
   stop(): void {
@@ -94,56 +79,62 @@ export class ScheduledBackups {
     this.#cancel = undefined;
     this.#stopLooking?.();
     this.#stopLooking = undefined;
-    this.#options.folder.close();
+    this.#folder.close();
   }
 
   status(): BackupStatus {
-    const { directory, everyMs, keep } = this.#options.schedule;
+    const { directory, everyMs, keep } = this.#schedule;
     return { directory, everyMs, keep, last: this.#last, failure: this.#failure, nextAt: this.#nextAt };
   }
 
+  /** Undefined if there is no model to back up. */
+  #meta(): ModelMeta | undefined {
+    const { state, storage } = this.#context;
+    return state.hasModel ? storage.model.meta() : undefined;
+  }
+
   async #findLast(): Promise<void> {
-    const clusterId = this.#options.meta()?.clusterId;
-    const found = await this.#options.folder.run('look', false);
+    const clusterId = this.#meta()?.clusterId;
+    const found = await this.#folder.run('look', false);
     this.#device = found?.device;
     const [newest] = clusterId === undefined || found === null ? [] : await this.#own(found.names, clusterId);
     if (newest === undefined) return;
     const { path, sizeBytes, manifest } = newest;
     this.#last = { at: manifest.createdAt, path, sizeBytes, position: manifest.meta.position };
-    this.#options.onChange();
+    this.#context.signals.emit('statusChanged');
   }
 
-  #schedule(delayMs: number): void {
-    const { clock } = this.#options;
+  #plan(delayMs: number): void {
+    const { clock } = this.#context;
     this.#cancel?.();
     this.#nextAt = clock.now() + delayMs;
     this.#cancel = clock.after(delayMs, () => void this.#run());
   }
 
   async #run(): Promise<void> {
-    const { schedule, meta, onChange } = this.#options;
-    const clusterId = meta()?.clusterId;
-    if (clusterId === undefined) return this.#schedule(Math.min(schedule.everyMs, retryMaxMs));
+    const { everyMs } = this.#schedule;
+    const clusterId = this.#meta()?.clusterId;
+    if (clusterId === undefined) return this.#plan(Math.min(everyMs, retryMaxMs));
     this.#isRunning = true;
     const done = await this.#backUp(clusterId);
     this.#isRunning = false;
     if (this.#stopLooking === undefined) return;
-    const retryMs = Math.min(schedule.everyMs, retryMaxMs, Math.max(retryMinMs, schedule.everyMs / 10));
-    this.#schedule(done ? schedule.everyMs : retryMs);
+    const retryMs = Math.min(everyMs, retryMaxMs, Math.max(retryMinMs, everyMs / 10));
+    this.#plan(done ? everyMs : retryMs);
     this.#look();
-    onChange();
+    this.#context.signals.emit('statusChanged');
   }
 
   async #backUp(clusterId: string): Promise<boolean> {
-    const { schedule, folder, clock, log, alarms, nodeId } = this.#options;
+    const { clock, log, alarms, nodeId } = this.#context;
     const at = clock.now();
     try {
       const names = await this.#namesInSameFolder();
       await this.#removeUnfinished(names);
       const older = await this.#own(names, clusterId);
       const written = await this.#write(this.#nameAt(at), (older[0]?.manifest.sequence ?? 0) + 1);
-      for (const { path } of expired(older, written, schedule.keep)) {
-        await folder.run('remove', basename(path));
+      for (const { path } of expired(older, written, this.#schedule.keep)) {
+        await this.#folder.run('remove', basename(path));
         log.debug('deleted an old backup', { path });
       }
       const { position } = written.manifest.meta;
@@ -173,25 +164,27 @@ export class ScheduledBackups {
    * backups there would fill the local disk while the operator believes that they are elsewhere.
    */
   async #namesInSameFolder(): Promise<readonly string[]> {
-    const { folder, schedule } = this.#options;
-    const found = await folder.run('look', this.#device === undefined);
+    const { directory } = this.#schedule;
+    const found = await this.#folder.run('look', this.#device === undefined);
     const remedy = 'Mount its file system again. If the change is intended, restart the controller.';
-    if (found === null) throw new QuorateError('invalid-path', `${schedule.directory} has vanished`, { remedy });
+    if (found === null) throw new QuorateError('invalid-path', `${directory} has vanished`, { remedy });
     // A file system may get another device number when it is mounted again; the last backup then identifies it.
     const holdsLast = this.#last !== null && found.names.includes(basename(this.#last.path));
     if (found.device !== (this.#device ?? found.device) && !holdsLast)
-      throw new QuorateError('invalid-path', `${schedule.directory} is no longer the same file system`, { remedy });
+      throw new QuorateError('invalid-path', `${directory} is no longer the same file system`, { remedy });
     this.#device = found.device;
     return found.names;
   }
 
   /** Writes a backup into the folder, and reads it back. */
   async #write(name: string, sequence: number): Promise<SnapshotFile> {
-    const { create, folder, localPath } = this.#options;
+    const { storage, dataDirectory } = this.#context;
+    // The snapshot stays in the data directory until it is copied.
+    const localPath = join(dataDirectory, transferFolderName, 'scheduled.snapshot');
     try {
-      const local = await create(localPath, 'scheduled', sequence);
-      await folder.run('put', localPath, name);
-      const read = await folder.run('verify', name);
+      const local = await storage.createSnapshot(localPath, 'scheduled', sequence);
+      await this.#folder.run('put', localPath, name);
+      const read = await this.#folder.run('verify', name);
       if (read.sha256 === local.sha256) return read;
       throw new QuorateError('snapshot-invalid', `${read.path} has changed since it was written.`);
     } finally {
@@ -201,7 +194,7 @@ export class ScheduledBackups {
 
   /** Backups that this schedule wrote for this cluster id, newest first. */
   async #own(names: readonly string[], clusterId: string): Promise<readonly OwnBackup[]> {
-    const named = await this.#options.folder.run(
+    const named = await this.#folder.run(
       'describe',
       names.filter((name) => this.#isOwn(name)),
     );
@@ -215,20 +208,20 @@ export class ScheduledBackups {
   async #removeUnfinished(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const finished = /^\.(.+)\.unfinished(-wal|-shm|-journal)?$/.exec(name)?.[1];
-      if (finished !== undefined && this.#isOwn(finished)) await this.#options.folder.run('remove', name);
+      if (finished !== undefined && this.#isOwn(finished)) await this.#folder.run('remove', name);
     }
   }
 
   #look(): void {
-    const { schedule, clock, alarms, nodeId, meta } = this.#options;
-    if (meta() === undefined) this.#waitingSinceMs = clock.monotonicMs();
+    const { clock, alarms, nodeId } = this.#context;
+    if (this.#meta() === undefined) this.#waitingSinceMs = clock.monotonicMs();
     const waitedMs = clock.monotonicMs() - this.#waitingSinceMs;
-    if (waitedMs <= schedule.everyMs * 2 + graceMs) return alarms.clear(overdueKey);
+    if (waitedMs <= this.#schedule.everyMs * 2 + graceMs) return alarms.clear(overdueKey);
     alarms.raise(overdueKey, {
       code: overdueKey,
       severity: 'error',
       message: `the scheduled backup on ${nodeId} is overdue: the last one ${this.#last === null ? 'was never made' : `stands at ${formatPosition(this.#last.position)}, of ${new Date(this.#last.at).toISOString()}`}${this.#isRunning ? '; one is being written' : ''}`,
-      remedy: `Read the log of ${nodeId}, and check that writes to ${schedule.directory} are fast enough.`,
+      remedy: `Read the log of ${nodeId}, and check that writes to ${this.#schedule.directory} are fast enough.`,
     });
   }
 
@@ -246,11 +239,11 @@ export class ScheduledBackups {
    * use the same, and may share a folder.
    */
   #hasWritten(manifest: SnapshotManifest | null): manifest is SnapshotManifest {
-    const { nodeId, cluster } = this.#options;
+    const { nodeId, cluster } = this.#context;
     return manifest?.createdBy === nodeId && manifest.clusterName === cluster && manifest.origin === 'scheduled';
   }
 
   get #prefix(): string {
-    return `${this.#options.cluster}-${this.#options.nodeId}-scheduled-`;
+    return `${this.#context.cluster}-${this.#context.nodeId}-scheduled-`;
   }
 }

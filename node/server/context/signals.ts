@@ -5,6 +5,7 @@
 import { EventEmitter } from 'node:events';
 import type { Timeline } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { AppliedEntry } from '../../member/replica.js';
 import type { OtherLog } from '../../member/transport/other-log.js';
 import type { Leadership } from '../../raft/index.js';
@@ -21,6 +22,10 @@ export interface SignalTypes {
   leadership: [leadership: Leadership];
   /** This cluster begins or ceases to stand aside for another one of its name. */
   rivalsChanged: [];
+  /** A linearizable read was answered here: the model is current, and so is the leadership if this controller leads. */
+  caughtUp: [];
+  /** Another process publishes its status under this controller's id. */
+  twinHeard: [status: NodeStatus];
   /** A Raft message came from another log of this cluster. */
   otherLog: [from: string, logTimeline: Timeline, relation: OtherLog];
   /** A Raft message was dropped, because its sender has no protocol version in common with this controller. */

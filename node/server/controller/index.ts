@@ -14,10 +14,9 @@ import { SenderLimits } from '../limits/senders.js';
 import type { ConnectionName, ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
-import type { ClusterPlan } from '../start/bootstrap-expect.js';
+import type { ClusterPlan } from '../start/cluster-plan.js';
 import type { Beginning } from '../start/decide-beginning.js';
 import {
-  type BeginningSources,
   beginCluster,
   beginOnSnapshot,
   beginStandalone,
@@ -32,8 +31,6 @@ import { createParts, type Parts } from './wiring.js';
 
 /** Limits for requests from other controllers, except chunks of snapshots: a request may cost a write to disk, or a file. */
 const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
-/** How long a controller that wants to begin a cluster alone listens for others. */
-const listenMs = 500;
 
 export class Controller {
   readonly #parts: Parts;
@@ -69,7 +66,7 @@ export class Controller {
 
   /** Begins to serve. @throws QuorateError `cluster-exists`, `id-in-use` */
   async start(how: Beginning): Promise<void> {
-    await refuseToBeTwin(this.#beginningSources());
+    await refuseToBeTwin(this.#context);
     const limits = new SenderLimits({ ...peerLimits, now: () => this.#context.clock.monotonicMs() });
     this.#context.transport.answer(async (from, verb, body) => {
       const retryAfterMs = verb === 'snapshot.chunk' ? 0 : limits.take(from);
@@ -89,7 +86,7 @@ export class Controller {
         this.#sayWhatItWaitsFor();
         break;
       case 'bootstrap':
-        if (await bootstrap(this.#beginningSources())) {
+        if (await bootstrap(this.#context, this.#parts.founding)) {
           this.#startMember();
           // A single voter need not wait for an election timeout.
           this.#replica.member?.campaign();
@@ -99,20 +96,20 @@ export class Controller {
         }
         break;
       case 'restore':
-        await beginOnSnapshot(this.#beginningSources());
+        await beginOnSnapshot(this.#context, this.#parts.founding);
         this.#startMember();
         this.#replica.member?.campaign();
         break;
       case 'begin-standalone':
-        await beginStandalone(this.#beginningSources());
+        await beginStandalone(this.#context, this.#parts.founding);
         this.#startStandalone();
         break;
       case 'start-standalone':
-        await listenIfAlone(this.#beginningSources());
+        await listenIfAlone(this.#context);
         this.#startStandalone();
         break;
       case 'member':
-        await listenIfAlone(this.#beginningSources());
+        await listenIfAlone(this.#context);
         this.#startMember();
         break;
     }
@@ -243,18 +240,6 @@ export class Controller {
 
   // ---------------------------------------------------------------------------------------------------------- beginnings
 
-  #beginningSources(): BeginningSources {
-    const { clock } = this.#context;
-    const agree = (listen: () => Promise<void>) =>
-      this.#parts.founding.agreeToBeginAlone(async () => {
-        // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak
-        // later.
-        const whole = new Promise<void>((resolve) => clock.after(listenMs, resolve));
-        await Promise.all([listen(), whole]);
-      });
-    return { ...this.#context, agree };
-  }
-
   #sayWhatItWaitsFor(): void {
     const { log, config } = this.#context;
     const { bootstrapExpect: expected, nodeId } = config;
@@ -269,7 +254,7 @@ export class Controller {
     // Leave the state `blank`, so that no other cluster can join this controller meanwhile.
     this.#state.now = 'starting';
     try {
-      await beginCluster(this.#beginningSources(), plan);
+      await beginCluster(this.#context, plan);
     } catch (error) {
       this.#state.now = 'blank';
       throw error;

@@ -11,7 +11,7 @@ import type { LocalReplica } from '../replica/local-replica.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
 
-export interface ReportSources {
+export interface ReportParts {
   readonly replica: LocalReplica;
   readonly watches: Watches;
   readonly services: Services;
@@ -23,12 +23,12 @@ export interface ReportSources {
 export class Report {
   readonly publisher: StatusPublisher;
   readonly #context: Context;
-  readonly #sources: ReportSources;
+  readonly #parts: ReportParts;
   readonly #startedAt: number;
 
-  constructor(context: Context, sources: ReportSources) {
+  constructor(context: Context, parts: ReportParts) {
     this.#context = context;
-    this.#sources = sources;
+    this.#parts = parts;
     const { clock, connection, subjects, nodeId, signals } = context;
     this.#startedAt = clock.now();
     this.publisher = new StatusPublisher(
@@ -37,7 +37,7 @@ export class Report {
       subjects,
       nodeId,
       (sequence) => this.status(sequence),
-      (published) => sources.watches.board.note(published),
+      (published) => parts.watches.board.note(published),
     );
     signals.on('statusChanged', () => this.publisher.changed());
     signals.on('statusDue', () => this.publisher.now());
@@ -46,7 +46,7 @@ export class Report {
   status(sequence = this.publisher.sequence): NodeStatus {
     const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
     const { events, transport, alarms, tickMs } = this.#context;
-    const { replica, watches, services, api, backups } = this.#sources;
+    const { replica, watches, services, api, backups } = this.#parts;
     const counters = {
       ...replica.current?.counters,
       requests: api.counters.requests,
@@ -90,8 +90,8 @@ export class Report {
 
   facts(): ControllerFacts {
     const { storage, config, connections, state, transport } = this.#context;
-    const { watches, services, api, snapshotServer } = this.#sources;
-    const replica = state.hasModel ? this.#sources.replica.current : undefined;
+    const { watches, services, api, snapshotServer } = this.#parts;
+    const replica = state.hasModel ? this.#parts.replica.current : undefined;
     const { routers } = services;
     return {
       status: this.status(),

@@ -3,13 +3,10 @@
  * with the replica; some of them work only while this controller leads.
  */
 import { join } from 'node:path';
-import { encode } from '@msgpack/msgpack';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { compareModels } from '../../../messaging/model-comparison.js';
-import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
-import { invitationOf } from '../../member/transport/peer-messages.js';
 import type { ChangeRow } from '../../model/index.js';
 import type { Leadership } from '../../raft/index.js';
 import type { ApiServer } from '../api/index.js';
@@ -18,10 +15,9 @@ import { LeaderDuties } from '../leader/duties.js';
 import { LateJoins } from '../leader/late-joins.js';
 import { LeadershipNews } from '../leader/leadership-events.js';
 import { LostHistory } from '../leader/lost-history.js';
-import { compareEveryMsDefault } from '../leader/model-comparison.js';
 import { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
-import type { WorkflowSources } from '../operations/sources.js';
+import type { OperationParts } from '../operations/sources.js';
 import { CatchUp } from '../replica/catch-up.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import { changeMode } from '../replica/mode-change.js';
@@ -39,9 +35,8 @@ import type { Watches } from '../watch/index.js';
 const republishedMax = 1_000;
 /** Time limit for comparing the models of all members. */
 const compareMaxMs = 300_000;
-const callBackTimeoutMs = 2_000;
 
-export interface ServiceSources {
+export interface ServiceParts {
   readonly replica: LocalReplica;
   readonly watches: Watches;
   readonly api: ApiServer;
@@ -57,7 +52,7 @@ interface LeaderTask {
 
 export class Services {
   readonly #context: Context;
-  readonly #sources: ServiceSources;
+  readonly #parts: ServiceParts;
   readonly #catchUp: CatchUp;
   readonly #news: LeadershipNews;
   #routers: RouterService | undefined;
@@ -67,23 +62,17 @@ export class Services {
   /** When this controller began to listen to routers. */
   #routersSinceMs = 0;
 
-  constructor(context: Context, sources: ServiceSources) {
+  constructor(context: Context, parts: ServiceParts) {
     this.#context = context;
-    this.#sources = sources;
-    const { clock, signals } = context;
+    this.#parts = parts;
+    const { signals } = context;
     this.#news = new LeadershipNews(context);
     signals
       .on('applied', (entries) => this.#applied(entries))
       .on('leadership', (leadership) => this.#leadership(leadership))
-      .on('rivalsChanged', () => this.#rivalsChanged());
-    this.#catchUp = new CatchUp({
-      replica: () => sources.replica.current,
-      clock,
-      onChange: () => {
-        this.#routers?.refresh();
-        if (this.#catchUp.leads) this.#news.writable(sources.replica.member?.heardLeader);
-      },
-    });
+      .on('rivalsChanged', () => this.#rivalsChanged())
+      .on('caughtUp', () => this.#caughtUp());
+    this.#catchUp = new CatchUp(context, parts);
   }
 
   get routers(): RouterService | undefined {
@@ -105,10 +94,10 @@ export class Services {
   }
 
   start(): void {
-    const { config, clock, storage, transport, events, signals, client } = this.#context;
-    const { watches, api } = this.#sources;
+    const { clock, storage, events, client } = this.#context;
+    const { watches, api } = this.#parts;
     const { board, rivals } = watches;
-    const replica = this.#sources.replica.current;
+    const replica = this.#parts.replica.current;
     if (replica === undefined) return;
     const meta = storage.model.meta();
     // Changes applied just before the last stop may not have been published. Readers remove duplicates.
@@ -120,27 +109,14 @@ export class Services {
     this.#leaderTasks = [lateJoins, lostHistory];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = this.#createRouterService(lostHistory);
-    this.#duties = new LeaderDuties({
-      ...this.#context,
-      replica,
-      board,
-      compare,
-      compareEveryMs: config.compareEveryMs ?? compareEveryMsDefault,
-      onHeard: () => signals.emit('statusChanged'),
-      callBack: async (node) => {
-        const held = storage.model.meta();
-        if (held !== undefined)
-          await transport.request(node, 'member.return', encode(invitationOf(held, node)), callBackTimeoutMs);
-      },
-    });
+    this.#duties = new LeaderDuties(this.#context, { replica, board, compare });
     api.setServing(!rivals.standsAside);
   }
 
-  #createOperations(replica: Replica, compare: WorkflowSources['compare']): OperationService {
-    const { nodeId, clock, signals, routerHeartbeatMs } = this.#context;
-    const { watches, snapshotServer, restoreFiles, replica: local } = this.#sources;
-    return new OperationService({
-      ...this.#context,
+  #createOperations(replica: Replica, compare: OperationParts['compare']): OperationService {
+    const { nodeId, clock } = this.#context;
+    const { watches, snapshotServer, restoreFiles, replica: local } = this.#parts;
+    return new OperationService(this.#context, {
       replica,
       board: watches.board,
       snapshotServer,
@@ -151,16 +127,14 @@ export class Services {
         change: (change) => changeMode(this.#context, local, this, change),
         deniedSubjects: () => watches.credentials.run(nodeId),
         routersHeardForMs: () => clock.monotonicMs() - this.#routersSinceMs,
-        routerHeartbeatMs,
       },
       compactLog: async () => (await local.member?.compact()) ?? 0,
-      onChange: () => signals.emit('statusChanged'),
     });
   }
 
   #createRouterService(lostHistory: LostHistory): RouterService {
     const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
-    const { board, senders } = this.#sources.watches;
+    const { board, senders } = this.#parts.watches;
     return createRouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
@@ -181,35 +155,22 @@ export class Services {
   }
 
   #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
-    const { storage, state } = this.#context;
-    const { board, rivals } = this.#sources.watches;
+    const { board, rivals } = this.#parts.watches;
     return [
-      new LateJoins({
-        ...this.#context,
-        operations,
-        heard: () => board.all(),
-        configuration: () => (state.now === 'member' ? storage.model.meta()?.configuration : undefined),
-      }),
-      new LostHistory({
-        ...this.#context,
+      new LateJoins(this.#context, { board, operations }),
+      new LostHistory(this.#context, {
         replica,
-        model: storage.model,
-        reader: readerOf(storage.model),
-        isCopy: (node) => {
-          const status = board.get(node)?.status;
-          return status?.copied === true && status.position?.timeline.id === storage.model.meta()?.position.timeline.id;
-        },
+        board,
         routers: () => this.#routers,
-        barrier: () => readBarrier(replica),
         mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
       }),
     ];
   }
 
   stop(): void {
-    this.#sources.api.setServing(false);
+    this.#parts.api.setServing(false);
     this.#news.stop();
-    this.#sources.watches.disk.stop();
+    this.#parts.watches.disk.stop();
     this.#duties?.close();
     for (const task of this.#leaderTasks) task.stop();
     this.#leaderTasks = [];
@@ -222,6 +183,11 @@ export class Services {
 
   compareModelsNow(): void {
     this.#duties?.compareModelsNow();
+  }
+
+  #caughtUp(): void {
+    this.#routers?.refresh();
+    if (this.#catchUp.leads) this.#news.writable(this.#parts.replica.member?.heardLeader);
   }
 
   #applied(entries: readonly AppliedEntry[]): void {
@@ -287,7 +253,7 @@ export class Services {
   setLeading(leading: boolean): void {
     if (this.#leading === leading) return;
     this.#context.state.isLeading = leading;
-    this.#sources.api.setLeading(this.#answersAsLeader());
+    this.#parts.api.setLeading(this.#answersAsLeader());
     if (leading) this.#duties?.start();
     else this.#duties?.stop();
     this.#operations?.setLeading(leading);
@@ -296,12 +262,12 @@ export class Services {
   }
 
   #answersAsLeader(): boolean {
-    return this.#leading && !this.#sources.watches.rivals.standsAside;
+    return this.#leading && !this.#parts.watches.rivals.standsAside;
   }
 
   /** Stops or resumes answers when another cluster of the same name takes precedence, or no longer does. */
   #rivalsChanged(): void {
-    const { api, watches } = this.#sources;
+    const { api, watches } = this.#parts;
     const { standsAside } = watches.rivals;
     const { log } = this.#context;
     if (standsAside)
@@ -319,7 +285,7 @@ export class Services {
    */
   servesRouters(): boolean {
     const { state, storage, config } = this.#context;
-    const { watches, replica } = this.#sources;
+    const { watches, replica } = this.#parts;
     if (watches.rivals.standsAside) return false;
     if (state.now === 'standalone') return true;
     const { member } = replica;

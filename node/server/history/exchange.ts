@@ -5,19 +5,12 @@
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { validate } from '../../../messaging/errors.js';
-import type { Clock } from '../../member/clock.js';
-import type { Transport } from '../../member/transport/index.js';
 import type { HistoryStore } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
+import type { StatusBoard } from '../watch/status-board.js';
 
-export interface ExchangePeers {
-  readonly transport: Pick<Transport, 'request'>;
-  /** Other controllers of this cluster that are heard now. */
-  readonly heard: () => readonly string[];
-}
-
-export interface ExchangeOptions {
-  readonly clock: Clock;
-  readonly peers: ExchangePeers;
+export interface ExchangeParts {
+  readonly board: Pick<StatusBoard, 'othersOf'>;
   readonly store: () => HistoryStore | undefined;
   readonly keep: (text: string) => void;
   /** Writes some of what was kept; returns whether more waits. */
@@ -47,18 +40,20 @@ const pageBytesMax = 256 * 1024;
 const pageEveryMs = 50;
 
 export class HistoryExchange {
-  readonly #options: ExchangeOptions;
+  readonly #context: Context;
+  readonly #parts: ExchangeParts;
   /** When each controller was last asked. One that was silent is forgotten, and asked as soon as it is heard again. */
   readonly #askedAtMs = new Map<string, number>();
   #asking = false;
   #stopTimer: (() => void) | undefined;
 
-  constructor(options: ExchangeOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: ExchangeParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   start(): void {
-    this.#stopTimer = this.#options.clock.every(lookEveryMs, () => this.#look());
+    this.#stopTimer = this.#context.clock.every(lookEveryMs, () => this.#look());
   }
 
   stop(): void {
@@ -72,7 +67,7 @@ export class HistoryExchange {
 
   answer(body: Uint8Array): Uint8Array {
     const { store: asked, after } = validate(askSchema, decode(body), 'invalid-request', 'history.read');
-    const store = this.#options.store();
+    const store = this.#parts.store();
     const from = store?.id === asked ? after : 0;
     const rows = store?.after(from, pageEventsMax) ?? [];
     let [bytes, seq] = [0, from];
@@ -88,8 +83,9 @@ export class HistoryExchange {
   }
 
   #look(): void {
-    const { clock, peers, store } = this.#options;
-    const heard = peers.heard();
+    const { clock, state } = this.#context;
+    const { board, store } = this.#parts;
+    const heard = board.othersOf(state.clusterId());
     for (const id of this.#askedAtMs.keys()) if (!heard.includes(id)) this.#askedAtMs.delete(id);
     if (this.#asking || store() === undefined) return;
     const due = heard.find((id) => clock.monotonicMs() - (this.#askedAtMs.get(id) ?? -Infinity) >= readEveryMs);
@@ -105,11 +101,12 @@ export class HistoryExchange {
   }
 
   async #read(from: string): Promise<void> {
-    const { peers, store, keep, write, clock } = this.#options;
+    const { transport, clock } = this.#context;
+    const { store, keep, write } = this.#parts;
     for (let more = true; more && this.#stopTimer !== undefined; ) {
       const mark = store()?.mark(from);
       const ask = encode({ store: mark?.store ?? '', after: mark?.seq ?? 0 });
-      const answer = await peers.transport.request(from, 'history.read', ask, askTimeoutMs);
+      const answer = await transport.request(from, 'history.read', ask, askTimeoutMs);
       const page = validate(answerSchema, decode(answer), 'internal', `the history of ${from}`);
       for (const text of page.events) keep(text);
       while (write());

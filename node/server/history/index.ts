@@ -9,33 +9,23 @@
 import { join } from 'node:path';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { eventKeyOf, historyKindOf } from '../../../messaging/history/kinds.js';
-import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
+import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { eventSchema, type QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';
-import type { Subjects } from '../../../messaging/subjects.js';
-import type { Clock } from '../../member/clock.js';
-import type { ModelStore } from '../../model/index.js';
 import { type HistoryRow, HistoryStore, historyFileName } from '../../storage/index.js';
 import type { HistoryLimits } from '../config.js';
+import type { Context } from '../context/index.js';
 import type { Reading } from '../limits/answers.js';
-import type { Log } from '../log/index.js';
 import type { LastRun } from '../publish/events.js';
-import { type ExchangePeers, HistoryExchange } from './exchange.js';
+import type { StatusBoard } from '../watch/status-board.js';
+import { HistoryExchange } from './exchange.js';
 import { readPage } from './page.js';
 
 export const historyLimitsDefault: HistoryLimits = { keepMs: 30 * 24 * 3_600_000, eventsMax: 100_000 };
 
-export interface HistoryOptions {
-  readonly connection: NatsConnection;
-  readonly subjects: Subjects;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  readonly model: Pick<ModelStore, 'meta' | 'changesBefore'>;
-  readonly peers: ExchangePeers;
-  readonly limits?: HistoryLimits;
+export interface HistoryParts {
+  readonly board: Pick<StatusBoard, 'othersOf'>;
 }
 
 /** Events of these namespaces are kept; changes of the model are in its journal. */
@@ -55,7 +45,7 @@ const pruneEveryMs = 60_000;
 const noteRunningEveryMs = 2_000;
 
 export class History {
-  readonly #options: HistoryOptions;
+  readonly #context: Context;
   readonly #limits: HistoryLimits;
   readonly #exchange: HistoryExchange;
   readonly #subscriptions: Subscription[] = [];
@@ -68,20 +58,20 @@ export class History {
   #lastRun: LastRun | null = null;
   #stopped = false;
 
-  constructor(options: HistoryOptions) {
-    this.#options = options;
-    this.#limits = options.limits ?? historyLimitsDefault;
-    this.#exchange = new HistoryExchange({
-      clock: options.clock,
-      peers: options.peers,
+  constructor(context: Context, { board }: HistoryParts) {
+    this.#context = context;
+    this.#limits = context.config.history ?? historyLimitsDefault;
+    this.#exchange = new HistoryExchange(context, {
+      board,
       store: () => this.#store,
       keep: (text) => this.keep(text),
       write: () => this.#write(),
     });
+    context.signals.on('eventPublished', (text) => this.keep(text));
   }
 
   start(): void {
-    const { connection, subjects, clock, nodeId } = this.#options;
+    const { connection, subjects, clock, nodeId } = this.#context;
     const callback = (error: Error | null, message: Msg): void => {
       // This controller keeps its own events when it publishes them, also while it has no connection.
       if (error === null && message.data.length <= eventBytesMax) this.#heard(message.string(), nodeId);
@@ -129,9 +119,9 @@ export class History {
   }
 
   page(params: ApiParsedParams<'history.list'>): Reading<HistoryPage> {
-    const { model, nodeId } = this.#options;
+    const { storage, nodeId } = this.#context;
     const read = readPage(params, {
-      model,
+      model: storage.model,
       nodeId,
       events: (query) => {
         const written = this.#attempt((store) => store.page(query)) ?? [];
@@ -148,7 +138,7 @@ export class History {
   }
 
   #noteRun(state: 'running' | 'stopped'): void {
-    this.#attempt((store) => store.setMark(runMark, { store: state, seq: this.#options.clock.now() }));
+    this.#attempt((store) => store.setMark(runMark, { store: state, seq: this.#context.clock.now() }));
   }
 
   #heard(text: string, nodeId: string): void {
@@ -157,7 +147,7 @@ export class History {
 
   /** Writes some of the events that wait. Returns whether more are waiting that can be written now. */
   #write(): boolean {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     for (const text of this.#arrived.splice(0, writtenMax)) {
       const event = parseEvent(text);
       if (event !== undefined) this.#unwritten.push(rowOf(event, text, clock.now()));
@@ -174,14 +164,14 @@ export class History {
   }
 
   #prune(): void {
-    const oldest = this.#options.clock.now() - this.#limits.keepMs;
+    const oldest = this.#context.clock.now() - this.#limits.keepMs;
     const more = this.#attempt((store) => store.prune({ oldest, eventsMax: this.#limits.eventsMax }, writtenMax));
-    if (more === true) this.#stopTimers.push(this.#options.clock.after(writeEveryMs, () => this.#prune()));
+    if (more === true) this.#stopTimers.push(this.#context.clock.after(writeEveryMs, () => this.#prune()));
   }
 
   /** Works with the file, which is opened when it is first needed. Undefined if that fails: see the log. */
   #attempt<Result>(work: (store: HistoryStore) => Result): Result | undefined {
-    const { clock, dataDirectory, subjects, log } = this.#options;
+    const { clock, dataDirectory, subjects, log } = this.#context;
     if (this.#stopped || clock.monotonicMs() < this.#againAtMs) return undefined;
     try {
       this.#store ??= new HistoryStore(join(dataDirectory, historyFileName), subjects.cluster);

@@ -5,13 +5,10 @@
  */
 import { formatPosition } from '../../../messaging/position.js';
 import { formatCount } from '../../../messaging/text/words.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
+import type { Context } from '../context/index.js';
 import type { Objection, RouterService } from '../routers/index.js';
 
-export interface DivergedRoutersOptions {
-  readonly log: Pick<Log, 'warn'>;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+export interface DivergedRoutersParts {
   readonly routers: () => Pick<RouterService, 'reload'> | undefined;
 }
 
@@ -20,16 +17,19 @@ const reloadEveryMs = 60_000;
 const reloadTakesMs = 15_000;
 
 export class DivergedRouters {
-  readonly #options: DivergedRoutersOptions;
+  readonly #context: Context;
+  readonly #parts: DivergedRoutersParts;
   readonly #reloads = new Map<string, { readonly firstAtMs: number; readonly lastAtMs: number }>();
 
-  constructor(options: DivergedRoutersOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: DivergedRoutersParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** Returns whether a reload is under way, whose result has to be compared. */
   reload(differing: readonly string[], nowMs: number): boolean {
-    const { routers, log, alarms } = this.#options;
+    const { log, alarms } = this.#context;
+    const { routers } = this.#parts;
     const still = new Set(differing);
     for (const id of this.#reloads.keys()) if (!still.has(id)) this.#reloads.delete(id);
     for (const id of differing) {
@@ -53,7 +53,7 @@ export class DivergedRouters {
   }
 
   report(objections: readonly Objection[]): void {
-    const { alarms } = this.#options;
+    const { alarms } = this.#context;
     const [first] = objections;
     if (first === undefined) return alarms.clear('routers-not-following');
     const named = routersInWords(objections.map(({ id }) => id));

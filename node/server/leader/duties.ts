@@ -3,41 +3,26 @@
  * keeps what the model says of the members up to date, and tells of members that come and go.
  */
 
+import { encode } from '@msgpack/msgpack';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
-import { type ChangeRow, encodeCommand } from '../../model/index.js';
+import { invitationOf } from '../../member/transport/peer-messages.js';
+import { type ChangeRow, encodeCommand, type ModelMeta } from '../../model/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
+import type { Context } from '../context/index.js';
 import { isActive } from '../publish/status.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
 import { GateKeeper } from './gate-keeper.js';
-import { ModelWatch, type ModelWatchOptions } from './model-comparison.js';
+import { ModelWatch, type ModelWatchParts } from './model-comparison.js';
 
-export interface LeaderDutiesOptions {
+export interface LeaderDutiesParts {
   readonly replica: Replica;
-  readonly storage: Storage;
   readonly board: StatusBoard;
-  readonly events: EventPublisher;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly alarms: Alarms;
-  readonly nodeId: string;
-  readonly tickMs: number;
-  readonly protocol: VersionRange;
-  readonly compareEveryMs: number;
-  /** The status has changed: a member has answered this leader for the first time. */
-  readonly onHeard: () => void;
-  readonly compare: ModelWatchOptions['compare'];
-  /** Tells a blank member to come back. Rejects if its version does not support that. */
-  readonly callBack: (node: string) => Promise<void>;
+  readonly compare: ModelWatchParts['compare'];
 }
 
 /** Changes published at a time, so that a long history blocks other work for only about a millisecond. */
@@ -47,9 +32,11 @@ const watchEveryMs = 250;
 const foreignForgottenMs = 10_000;
 /** A member that came back blank is told again after this long. */
 const callBackEveryMs = 3_000;
+const callBackTimeoutMs = 2_000;
 
 export class LeaderDuties {
-  readonly #options: LeaderDutiesOptions;
+  readonly #context: Context;
+  readonly #parts: LeaderDutiesParts;
   readonly #connected = new Map<string, boolean>();
   readonly #stopListening: () => void;
   readonly #modelWatch: ModelWatch;
@@ -62,20 +49,14 @@ export class LeaderDuties {
   #publishing = false;
   #describing = false;
 
-  constructor(options: LeaderDutiesOptions) {
-    this.#options = options;
-    this.#gateKeeper = new GateKeeper(options);
-    this.#modelWatch = new ModelWatch({
-      ...options,
-      notes: options.storage.raft,
-      everyMs: options.compareEveryMs,
-      members: () => {
-        const configuration = options.storage.model.meta()?.configuration;
-        return configuration === undefined ? [] : [...configuration.voters, ...configuration.learners];
-      },
-    });
+  constructor(context: Context, parts: LeaderDutiesParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#gateKeeper = new GateKeeper(context, parts);
+    this.#modelWatch = new ModelWatch(context, parts);
     // As a follower, learn from the leader's status how far it has published.
-    const { board, events, storage, nodeId } = options;
+    const { events, storage, nodeId } = context;
+    const { board } = parts;
     const stopHearing = events.listen((position) => sameHistory(position, storage));
     const stopStatuses = board.onStatus((status) => {
       if (status.raft?.role === 'leader' && status.node !== nodeId && sameHistory(status.position, storage))
@@ -91,7 +72,7 @@ export class LeaderDuties {
 
   start(): void {
     this.#connected.clear();
-    this.#stopWatching = this.#options.clock.every(watchEveryMs, () => this.#watch());
+    this.#stopWatching = this.#context.clock.every(watchEveryMs, () => this.#watch());
     // Writes wait for the new leader, so publish the old leader's remaining changes later.
     this.#publishSoon();
     this.#modelWatch.start();
@@ -108,7 +89,7 @@ export class LeaderDuties {
     this.#stopWatching?.();
     this.#stopWatching = undefined;
     // The next leader raises its own alarms; those of this controller would never be cleared.
-    for (const { status } of this.#options.board.all()) this.#clearAlarmsOf(status.node);
+    for (const { status } of this.#parts.board.all()) this.#clearAlarmsOf(status.node);
   }
 
   close(): void {
@@ -121,7 +102,7 @@ export class LeaderDuties {
    * earlier changes are missing, begins with those.
    */
   publishApplied(rows: readonly ChangeRow[]): void {
-    const { storage, events } = this.#options;
+    const { storage, events } = this.#context;
     const position = storage.model.meta()?.position;
     setImmediate(() => {
       const [first] = rows;
@@ -134,7 +115,7 @@ export class LeaderDuties {
   /** Publishes all applied changes that are still unpublished, a slice at a time. */
   publishChanges(): void {
     if (this.#publishing) return;
-    const { storage, events } = this.#options;
+    const { storage, events } = this.#context;
     const meta = storage.model.meta();
     if (meta === undefined || meta.lastChangeIndex <= events.publishedIndex) return;
     const rows = storage.model.changesAfter(events.publishedIndex, publishSliceMax);
@@ -153,7 +134,7 @@ export class LeaderDuties {
 
   /** A change of membership was applied at `index`. */
   configured(index: number, before: Configuration, after: Configuration): void {
-    const { events, storage } = this.#options;
+    const { events, storage } = this.#context;
     this.#modelWatch.membersChanged();
     const role = (configuration: Configuration, id: string): 'voter' | 'learner' | undefined =>
       configuration.voters.includes(id) ? 'voter' : configuration.learners.includes(id) ? 'learner' : undefined;
@@ -187,12 +168,13 @@ export class LeaderDuties {
   }
 
   #watchPeers(): void {
-    const { replica, events, nodeId, tickMs, onHeard } = this.#options;
+    const { events, nodeId, tickMs, signals } = this.#context;
+    const { replica } = this.#parts;
     const raft = replica.status();
     if (raft === null) return;
     const members = raft.progress;
     const answered = members.filter(({ everHeard }) => everHeard).length;
-    if (answered !== this.#answered) onHeard();
+    if (answered !== this.#answered) signals.emit('statusChanged');
     this.#answered = answered;
     for (const progress of members) {
       const { id } = progress;
@@ -211,11 +193,12 @@ export class LeaderDuties {
   }
 
   #watchStatuses(): void {
-    const { board, storage, alarms, clock } = this.#options;
+    const { storage, alarms, clock } = this.#context;
+    const { board } = this.#parts;
     const meta = storage.model.meta();
     if (meta === undefined) return;
     const { voters, learners } = meta.configuration;
-    const own = this.#options.replica.status();
+    const own = this.#parts.replica.status();
     for (const { status, heardAtMs } of board.all()) {
       const isOfThisLog = status.clusterId === meta.clusterId && status.logTimeline?.id === meta.logTimeline.id;
       if (own?.role === 'leader' && isOfThisLog && hasDiverged(status.raft, own, storage.raft))
@@ -236,7 +219,7 @@ export class LeaderDuties {
       alarms.clear(`foreign-cluster.${status.node}`);
       const isMember = voters.includes(status.node) || learners.includes(status.node);
       // A controller that is joining is blank too, but names its cluster.
-      if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node);
+      if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node, meta);
       else alarms.clear(`lost-log.${status.node}`);
       if (isMember) this.#describe(status);
     }
@@ -246,12 +229,12 @@ export class LeaderDuties {
    * Calls back a member that has lost its data. It does not know its earlier promises, so it must receive the log before it
    * votes.
    */
-  #callBack(node: string): void {
-    const { alarms, clock, log, callBack } = this.#options;
+  #callBack(node: string, meta: ModelMeta): void {
+    const { alarms, clock, log, transport } = this.#context;
     const now = clock.monotonicMs();
     if (now - (this.#calledBackAt.get(node) ?? Number.NEGATIVE_INFINITY) < callBackEveryMs) return;
     this.#calledBackAt.set(node, now);
-    callBack(node).then(
+    transport.request(node, 'member.return', encode(invitationOf(meta, node)), callBackTimeoutMs).then(
       () => log.warn('past-lost', 'a member came back without its data, and receives it again', { node }),
       (error: unknown) => {
         const { code, message } = toQuorateError(error);
@@ -269,13 +252,14 @@ export class LeaderDuties {
   }
 
   #clearAlarmsOf(node: string): void {
-    this.#options.alarms.clear(`foreign-cluster.${node}`);
-    this.#options.alarms.clear(`lost-log.${node}`);
+    this.#context.alarms.clear(`foreign-cluster.${node}`);
+    this.#context.alarms.clear(`lost-log.${node}`);
   }
 
   /** Renews the record of a member whose version, name or addresses have changed. One record at a time. */
   #describe(status: NodeStatus): void {
-    const { replica, storage, clock } = this.#options;
+    const { storage, clock } = this.#context;
+    const { replica } = this.#parts;
     if (this.#describing || (status.state !== 'member' && status.state !== 'standalone')) return;
     const held = storage.model.record('member', status.node);
     const record: MemberRecord = {

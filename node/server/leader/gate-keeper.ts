@@ -4,25 +4,15 @@
  */
 import { type FeatureGate, featureGateNames, featureGates, understandsGate } from '../../../messaging/feature-gates.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
-import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { encodeCommand, isUnderWay } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
-import type { Storage } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { EventPublisher } from '../publish/events.js';
+import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface GateKeeperOptions {
+export interface GateKeeperParts {
   readonly replica: Replica;
-  readonly storage: Storage;
   readonly board: StatusBoard;
-  readonly events: EventPublisher;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly nodeId: string;
-  /** Protocol versions of this controller. */
-  readonly protocol: VersionRange;
 }
 
 /** A member that was not heard for longer may be on its way to another version. */
@@ -54,17 +44,20 @@ export function gateToRaise({ raised, members, operationRunning }: GateFacts): F
 }
 
 export class GateKeeper {
-  readonly #options: GateKeeperOptions;
+  readonly #context: Context;
+  readonly #parts: GateKeeperParts;
   #proposing = false;
   #notBeforeMs = 0;
 
-  constructor(options: GateKeeperOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: GateKeeperParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** Leader only; called again and again. */
   look(): void {
-    const { clock, replica, storage, log, events } = this.#options;
+    const { clock, storage, log, events } = this.#context;
+    const { replica } = this.#parts;
     if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
     // Gathering the facts reads the records of all operations, and writes wait meanwhile.
     if (featureGateNames.every((name) => storage.model.record('gate', name) !== undefined)) return;
@@ -87,7 +80,8 @@ export class GateKeeper {
   }
 
   #facts(): GateFacts {
-    const { storage, board, clock, nodeId, protocol } = this.#options;
+    const { storage, clock, nodeId, protocol } = this.#context;
+    const { board } = this.#parts;
     const configuration = storage.model.meta()?.configuration;
     const now = clock.monotonicMs();
     const heard = new Map(

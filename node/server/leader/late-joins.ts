@@ -5,18 +5,13 @@
 import { randomUUID } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import type { Configuration } from '../../raft/index.js';
-import type { Log } from '../log/index.js';
+import type { Context } from '../context/index.js';
 import type { OperationService } from '../operations/index.js';
-import type { HeardStatus } from '../watch/status-board.js';
+import type { StatusBoard } from '../watch/status-board.js';
 
-export interface LateJoinsOptions {
-  readonly nodeId: string;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly heard: () => readonly HeardStatus[];
-  readonly configuration: () => Configuration | undefined;
+export interface LateJoinsParts {
+  readonly board: StatusBoard;
   readonly operations: Pick<OperationService, 'running' | 'start'>;
 }
 
@@ -26,19 +21,21 @@ const freshMs = 3_000;
 const againAfterMs = 30_000;
 
 export class LateJoins {
-  readonly #options: LateJoinsOptions;
+  readonly #context: Context;
+  readonly #parts: LateJoinsParts;
   readonly #triedAtMs = new Map<string, number>();
   #stopLooking: (() => void) | undefined;
   #starting = false;
 
-  constructor(options: LateJoinsOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: LateJoinsParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** As leader. */
   start(): void {
     this.stop();
-    this.#stopLooking = this.#options.clock.every(lookEveryMs, () => void this.#look());
+    this.#stopLooking = this.#context.clock.every(lookEveryMs, () => void this.#look());
   }
 
   stop(): void {
@@ -47,11 +44,12 @@ export class LateJoins {
   }
 
   async #look(): Promise<void> {
-    const { clock, heard, configuration, operations, nodeId, log } = this.#options;
-    const members = configuration();
+    const { clock, state, storage, nodeId, log } = this.#context;
+    const { board, operations } = this.#parts;
+    const members = state.now === 'member' ? storage.model.meta()?.configuration : undefined;
     if (this.#starting || members === undefined || operations.running() !== null) return;
     const now = clock.monotonicMs();
-    const fresh = heard().filter(({ heardAtMs }) => now - heardAtMs < freshMs);
+    const fresh = board.all().filter(({ heardAtMs }) => now - heardAtMs < freshMs);
     for (const [node, atMs] of this.#triedAtMs) if (now - atMs > againAfterMs) this.#triedAtMs.delete(node);
     const late = fresh.find(({ status }) => isLate(status, members) && !this.#triedAtMs.has(status.node));
     if (late === undefined) return;

@@ -1,12 +1,6 @@
-/**
- * Publishes events about leadership and quorum. The leader reports its own election. A missing leader can only be reported
- * by members that hear none: each member does so once, when that lasts longer than an election, and once more when it is
- * over.
- */
-import type { Clock } from '../../member/clock.js';
 import type { HeardLeader } from '../../member/member.js';
 import type { Leadership } from '../../raft/index.js';
-import type { EventPublisher } from '../publish/events.js';
+import type { Context } from '../context/index.js';
 
 /** Several election timeouts: a quick change of leader is no separate news. */
 export const leaderlessAfterMs = 1_000;
@@ -14,14 +8,8 @@ export const leaderlessAfterMs = 1_000;
 /** A leader that was asked to take over does so within this time; later, it was elected for another reason. */
 const handoverMaxMs = 2_000;
 
-export interface LeadershipNewsOptions {
-  readonly nodeId: string;
-  readonly clock: Clock;
-  readonly events: Pick<EventPublisher, 'cluster' | 'publishedIndex'>;
-}
-
 export class LeadershipNews {
-  readonly #options: LeadershipNewsOptions;
+  readonly #context: Context;
   #ledTerm: number | null = null;
   /** When this member ceased to lead. */
   #ledUntilMs: number | undefined;
@@ -31,17 +19,17 @@ export class LeadershipNews {
   #toldOfLoss = false;
   #toldLeaderless = false;
 
-  constructor(options: LeadershipNewsOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   changed({ role, term, leader }: Leadership): void {
-    const { events, nodeId } = this.#options;
+    const { events, nodeId } = this.#context;
     const leads = role === 'leader';
     if (this.#ledTerm !== null && !leads) this.#lost(this.#ledTerm, term, leader);
     if (leader !== undefined) this.#cancelWatch();
     else if (!this.#toldLeaderless)
-      this.#cancel ??= this.#options.clock.after(leaderlessAfterMs, () => this.#leaderless());
+      this.#cancel ??= this.#context.clock.after(leaderlessAfterMs, () => this.#leaderless());
     if (leads && this.#ledTerm !== term) {
       const message = `${nodeId} leads in term ${term}`;
       events.cluster('leadership.gained', { term, leaderId: nodeId, message });
@@ -63,7 +51,7 @@ export class LeadershipNews {
    * message.
    */
   writable(before: HeardLeader | undefined): void {
-    const { clock, events, nodeId } = this.#options;
+    const { clock, events, nodeId } = this.#context;
     if (this.#ledTerm === null || this.#writableInTerm === this.#ledTerm) return;
     this.#writableInTerm = this.#ledTerm;
     const since = Math.max(before?.atMs ?? -Infinity, this.#ledUntilMs ?? -Infinity);
@@ -90,7 +78,7 @@ export class LeadershipNews {
   }
 
   #lost(ledTerm: number, term: number, leader: string | undefined): void {
-    const { events, nodeId, clock } = this.#options;
+    const { events, nodeId, clock } = this.#context;
     this.#ledUntilMs = clock.monotonicMs();
     events.cluster('leadership.lost', {
       term,
@@ -111,7 +99,7 @@ export class LeadershipNews {
   #leaderless(): void {
     this.#cancel = undefined;
     this.#toldOfLoss = this.#toldLeaderless = true;
-    const { events, nodeId } = this.#options;
+    const { events, nodeId } = this.#context;
     events.cluster('state.is_leaderless', {
       leaderId: null,
       message: `${nodeId} has had no leader for ${leaderlessAfterMs / 1_000} s`,

@@ -9,13 +9,11 @@
  */
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import type { Clock } from '../../member/clock.js';
+import { readBarrier } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
 import { createTimeline } from '../../member/start/timeline.js';
-import { encodeCommand, isGateRaised, type ModelStore } from '../../model/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
+import { encodeCommand, isGateRaised } from '../../model/index.js';
+import type { Context } from '../context/index.js';
 import {
   type Claim,
   isBeyond,
@@ -23,22 +21,16 @@ import {
   RouterArrival,
   type RouterModelReader,
   type RouterService,
+  readerOf,
 } from '../routers/index.js';
+import type { StatusBoard } from '../watch/status-board.js';
 import { DivergedRouters, routersInWords } from './diverged-routers.js';
 
-export interface LostHistoryOptions {
-  readonly clock: Clock;
-  readonly log: Pick<Log, 'warn'>;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly events: Pick<EventPublisher, 'cluster'>;
-  readonly replica: Pick<Replica, 'propose'>;
-  readonly model: Pick<ModelStore, 'meta' | 'record'>;
-  readonly reader: RouterModelReader;
+export interface LostHistoryParts {
+  readonly replica: Replica;
+  readonly board: Pick<StatusBoard, 'get'>;
+  /** The router service asks this class about routers' contents, so it is built later. */
   readonly routers: () => RouterService | undefined;
-  /** Whether a controller reports that its data directory was found to be a copy in the present timeline. */
-  readonly isCopy: (node: string) => boolean;
-  /** Resolves if this controller still leads and has applied all committed entries. */
-  readonly barrier: () => Promise<unknown>;
   /** Whether another cluster of this name is heard, or an operation runs that may begin a timeline itself. */
   readonly mustWait: () => boolean;
 }
@@ -60,7 +52,9 @@ const compareForMs = 10_000;
 const alarm = 'history-lost';
 
 export class LostHistory {
-  readonly #options: LostHistoryOptions;
+  readonly #context: Context;
+  readonly #parts: LostHistoryParts;
+  readonly #reader: RouterModelReader;
   readonly #arrival: RouterArrival;
   readonly #diverged: DivergedRouters;
   #stopLooking: (() => void) | undefined;
@@ -71,19 +65,22 @@ export class LostHistory {
   #isReloading = false;
   #looking = false;
 
-  constructor(options: LostHistoryOptions) {
-    this.#options = options;
-    const { routers, reader, clock } = options;
-    this.#arrival = new RouterArrival({ routers, reader, now: () => clock.monotonicMs() });
-    this.#diverged = new DivergedRouters(options);
+  constructor(context: Context, parts: LostHistoryParts) {
+    this.#context = context;
+    this.#parts = parts;
+    const { storage, clock } = context;
+    const { routers } = parts;
+    this.#reader = readerOf(storage.model);
+    this.#arrival = new RouterArrival({ routers, reader: this.#reader, now: () => clock.monotonicMs() });
+    this.#diverged = new DivergedRouters(context, parts);
   }
 
   /** As leader. */
   start(): void {
     this.stop();
-    this.#startedAtMs = this.#options.clock.monotonicMs();
+    this.#startedAtMs = this.#context.clock.monotonicMs();
     this.#comparedAtMs = this.#expiredAtMs = this.#startedAtMs;
-    this.#stopLooking = this.#options.clock.every(lookEveryMs, () => void this.look());
+    this.#stopLooking = this.#context.clock.every(lookEveryMs, () => void this.look());
   }
 
   stop(): void {
@@ -91,12 +88,12 @@ export class LostHistory {
     this.#stopLooking = undefined;
     this.#arrival.end();
     this.#diverged.stop();
-    this.#options.alarms.clear(alarm);
+    this.#context.alarms.clear(alarm);
   }
 
   /** The reason why a router is not in sync whatever its position says, also while no new timeline may begin. */
   contentsOf({ id, position, isInherited }: Claim): RouterView['contents'] {
-    const held = this.#options.reader.position();
+    const held = this.#reader.position();
     if (held === null) return undefined;
     if (isBeyond(position, held)) return 'differs';
     if (!comparable(position, held)) return undefined;
@@ -106,7 +103,8 @@ export class LostHistory {
   }
 
   async look(): Promise<void> {
-    const { clock, mustWait, barrier } = this.#options;
+    const { clock } = this.#context;
+    const { mustWait, replica } = this.#parts;
     this.#reportLoss();
     if (this.#looking) return;
     const now = clock.monotonicMs();
@@ -119,7 +117,7 @@ export class LostHistory {
       if (!hasListened) return;
       const isAnyDiverged = this.#objections().length > 0 || this.#differing().length > 0;
       // A deposed leader may itself be behind the routers without knowing it.
-      if (isAnyDiverged) await barrier();
+      if (isAnyDiverged) await readBarrier(replica);
       if (this.#stopLooking === undefined) return;
       if (isAnyDiverged) await this.#decide(now);
       else {
@@ -134,13 +132,14 @@ export class LostHistory {
   }
 
   async #decide(now: number): Promise<void> {
-    const { model, mustWait, isCopy } = this.#options;
+    const { model } = this.#context.storage;
+    const { mustWait } = this.#parts;
     const meta = model.meta();
     if (meta === undefined) return;
     const [objections, differing] = [this.#objections(), this.#differing()];
     if (mustWait()) return this.#diverged.report(objections);
     const { voters } = meta.configuration;
-    const isCopied = voters.filter(isCopy).length * 2 > voters.length;
+    const isCopied = voters.filter((node) => this.#isCopy(node)).length * 2 > voters.length;
     // A router that once matched this history has gone wrong since, and says nothing about the cluster's past.
     const unverified = differing.filter(({ id }) => !this.#arrival.wasVerified(id));
     const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing: unverified });
@@ -152,22 +151,28 @@ export class LostHistory {
     this.#isReloading = this.#diverged.reload(ids, now);
   }
 
+  /** Whether a controller reports that its data directory was found to be a copy in the present timeline. */
+  #isCopy(node: string): boolean {
+    const status = this.#parts.board.get(node)?.status;
+    return status?.copied === true && status.position?.timeline.id === this.#context.state.timeline()?.id;
+  }
+
   #isChecked(claim: Claim): boolean {
     return claim.isInherited && this.contentsOf(claim) === 'checking';
   }
 
   #claims(): readonly Claim[] {
-    return [...(this.#options.routers()?.positions() ?? [])];
+    return [...(this.#parts.routers()?.positions() ?? [])];
   }
 
   #objections(): readonly Objection[] {
-    return this.#options.routers()?.objections() ?? [];
+    return this.#parts.routers()?.objections() ?? [];
   }
 
   /** Routers with other entities than the model had at their position. */
   #differing(): readonly Claim[] {
     if (!this.#arrival.anyDiffers) return [];
-    const held = this.#options.reader.position();
+    const held = this.#reader.position();
     return this.#claims().filter(
       (claim) => held !== null && !isBeyond(claim.position, held) && this.contentsOf(claim) === 'differs',
     );
@@ -175,7 +180,7 @@ export class LostHistory {
 
   #isComparisonDue(now: number): boolean {
     // A router that continues on a new timeline takes along whatever was wrong with its model, so compare at once.
-    const timeline = this.#options.reader.position()?.timeline.id;
+    const timeline = this.#reader.position()?.timeline.id;
     if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#beginComparison(now);
     this.#comparedTimeline = timeline;
     if (now - this.#comparedAtMs > compareForMs) return false;
@@ -195,8 +200,9 @@ export class LostHistory {
   }
 
   async #begin(witnesses: readonly Witness[]): Promise<void> {
-    const { replica, reader, clock, log, events } = this.#options;
-    const held = reader.position();
+    const { clock, log, events } = this.#context;
+    const { replica } = this.#parts;
+    const held = this.#reader.position();
     if (held === null) return;
     const timeline = createTimeline([held.timeline, ...witnesses.map(({ position }) => position.timeline)]);
     const message = lossInWords(witnesses, held, timeline.epoch);
@@ -216,13 +222,13 @@ export class LostHistory {
 
   /** The record is replicated, and ends with its timeline. One from a clock that was far ahead does not count. */
   #recentLoss(): string | undefined {
-    const loss = this.#options.model.meta()?.lostHistory;
-    const isRecent = loss !== undefined && Math.abs(this.#options.clock.now() - loss.at) < lossRememberedMs;
+    const loss = this.#context.storage.model.meta()?.lostHistory;
+    const isRecent = loss !== undefined && Math.abs(this.#context.clock.now() - loss.at) < lossRememberedMs;
     return isRecent ? loss.message : undefined;
   }
 
   #reportLoss(): void {
-    const { alarms } = this.#options;
+    const { alarms } = this.#context;
     const message = this.#recentLoss();
     if (message === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {

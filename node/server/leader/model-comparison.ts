@@ -6,32 +6,21 @@
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
-import type { NoteStore } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
+import type { Context } from '../context/index.js';
 import { UnverifiedMembers } from './unverified-members.js';
 
-export interface ModelWatchOptions {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly alarms: Alarms;
-  readonly events: EventPublisher;
-  readonly nodeId: string;
-  readonly notes: NoteStore;
-  readonly everyMs: number;
-  readonly members: () => readonly string[];
+export interface ModelWatchParts {
   readonly compare: (members: readonly string[]) => Promise<ModelComparison>;
 }
 
-export const compareEveryMsDefault = 600_000;
+const compareEveryMsDefault = 600_000;
 /** Delay of a new leader's first comparison, and of the next one if a doubt is not settled. */
 const soonMaxMs = 30_000;
 const alarmKey = 'model-differs';
 
 export class ModelWatch {
-  readonly #options: ModelWatchOptions;
+  readonly #context: Context;
+  readonly #parts: ModelWatchParts;
   #cancel: (() => void) | undefined;
   #comparing = false;
   /** A comparison was asked for while another one ran. */
@@ -40,10 +29,11 @@ export class ModelWatch {
   readonly #suspects = new Set<string>();
   readonly #unverified: UnverifiedMembers;
 
-  constructor(options: ModelWatchOptions) {
-    this.#options = options;
-    this.#unverified = new UnverifiedMembers(options.clock, this.#soonMs);
-    const { modelsDiffer } = options.notes.notes();
+  constructor(context: Context, parts: ModelWatchParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#unverified = new UnverifiedMembers(context.clock, this.#soonMs);
+    const { modelsDiffer } = context.storage.raft.notes();
     if (modelsDiffer !== undefined) this.#raise(modelsDiffer);
   }
 
@@ -74,7 +64,7 @@ export class ModelWatch {
 
   /** The member holds committed entries that this leader lacks. */
   diverged(node: string, position: Position): void {
-    if (this.#isAlarmed || !this.#options.members().includes(node)) return;
+    if (this.#isAlarmed || !this.#members().includes(node)) return;
     const message = `${node} holds acknowledged writes that the leader lacks: another member's disk went back in time`;
     this.#report({ message, remedy: saveAndReplace(node) }, [node], position);
   }
@@ -85,7 +75,7 @@ export class ModelWatch {
     const leads = this.#cancel !== undefined;
     this.#unverified.heard(status);
     if (!this.#comparing && this.#unverified.isDue(status)) this.compareNow();
-    const found = node === this.#options.nodeId ? undefined : alarms.find(({ code }) => code === alarmKey);
+    const found = node === this.#context.nodeId ? undefined : alarms.find(({ code }) => code === alarmKey);
     if (found !== undefined && !leads && raft?.role === 'leader') this.#clear();
     if (found !== undefined && leads && !this.#isAlarmed) {
       this.#raise(found);
@@ -102,16 +92,25 @@ export class ModelWatch {
   }
 
   get #isAlarmed(): boolean {
-    return this.#options.notes.notes().modelsDiffer !== undefined;
+    return this.#context.storage.raft.notes().modelsDiffer !== undefined;
+  }
+
+  #members(): readonly string[] {
+    const configuration = this.#context.storage.model.meta()?.configuration;
+    return configuration === undefined ? [] : [...configuration.voters, ...configuration.learners];
+  }
+
+  get #everyMs(): number {
+    return this.#context.config.compareEveryMs ?? compareEveryMsDefault;
   }
 
   get #soonMs(): number {
-    return Math.min(soonMaxMs, this.#options.everyMs);
+    return Math.min(soonMaxMs, this.#everyMs);
   }
 
   #next(delayMs: number): void {
-    const cancel = this.#options.clock.after(delayMs, () => {
-      const members = this.#options.members();
+    const cancel = this.#context.clock.after(delayMs, () => {
+      const members = this.#members();
       this.#comparing = true;
       this.#isAskedAgain = false;
       const ended = this.#unverified.comparing();
@@ -121,7 +120,7 @@ export class ModelWatch {
         // The comparison was stopped or restarted meanwhile, so this run ends.
         if (this.#cancel !== cancel) return;
         const isInDoubt = this.#isAlarmed || this.#suspects.size > 0;
-        this.#next(this.#isAskedAgain ? 0 : isInDoubt ? this.#soonMs : this.#options.everyMs);
+        this.#next(this.#isAskedAgain ? 0 : isInDoubt ? this.#soonMs : this.#everyMs);
       });
     });
     this.#cancel = cancel;
@@ -129,7 +128,8 @@ export class ModelWatch {
 
   /** Returns the members that could not be compared. */
   async #compare(members: readonly string[], cancel: () => void): Promise<readonly string[]> {
-    const { compare, log } = this.#options;
+    const { log } = this.#context;
+    const { compare } = this.#parts;
     try {
       if (members.length < 2) {
         this.#clear();
@@ -147,7 +147,7 @@ export class ModelWatch {
   }
 
   #judge(comparison: ModelComparison): void {
-    const { log } = this.#options;
+    const { log } = this.#context;
     const { position, groups, missing } = comparison;
     // No comparison was possible, so the last result still counts.
     if (position === null) return;
@@ -169,9 +169,9 @@ export class ModelWatch {
   }
 
   #report(found: Pick<Alarm, 'message' | 'remedy'>, differing: readonly string[], position: Position): void {
-    const { notes, events, log } = this.#options;
+    const { storage, events, log } = this.#context;
     const { message } = found;
-    const isNews = notes.notes().modelsDiffer?.message !== message;
+    const isNews = storage.raft.notes().modelsDiffer?.message !== message;
     this.#raise(found);
     if (!isNews) return;
     log.error('models-differ', 'members hold different models', { found: message, index: position.index });
@@ -179,14 +179,15 @@ export class ModelWatch {
   }
 
   #raise({ message, remedy }: Pick<Alarm, 'message' | 'remedy'>): void {
-    const { notes, alarms } = this.#options;
-    if (notes.notes().modelsDiffer?.message !== message) notes.note({ modelsDiffer: { message, remedy } });
+    const { storage, alarms } = this.#context;
+    if (storage.raft.notes().modelsDiffer?.message !== message)
+      storage.raft.note({ modelsDiffer: { message, remedy } });
     alarms.raise(alarmKey, { code: alarmKey, severity: 'error', message, remedy });
   }
 
   #clear(): void {
-    if (this.#isAlarmed) this.#options.notes.note({ modelsDiffer: undefined });
-    this.#options.alarms.clear(alarmKey);
+    if (this.#isAlarmed) this.#context.storage.raft.note({ modelsDiffer: undefined });
+    this.#context.alarms.clear(alarmKey);
   }
 }
 

@@ -46,7 +46,7 @@ export function createActions(sources: WorkflowSources): Actions {
 
   const restores = createRestoreActions(sources, { propose: (command) => propose(replica, command) });
 
-  const modes = createModeActions(sources, sources.mode);
+  const modes = createModeActions(sources);
 
   const operationLog = new OperationLog(sources.log);
   function publishRecord({ operation, revision }: OperationRecord): void {
@@ -64,7 +64,7 @@ export function createActions(sources: WorkflowSources): Actions {
         operation: { id: operation.id, state: operation.state },
         message: `${operation.state}: ${what}${operation.error === null ? '' : `: ${operation.error.message}`}`,
       });
-    sources.onChange();
+    sources.signals.emit('statusChanged');
   }
 
   /** Only workflows of a cluster call this, so there is a Raft status. */

@@ -1,21 +1,13 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
 
 import { propose, refusalOf } from '../../member/callers/requests.js';
-import type { Replica } from '../../member/replica.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { isGateRaised } from '../../model/index.js';
-import type { Storage } from '../../storage/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';
-import type { RouterService } from '../routers/index.js';
+import type { WorkflowSources } from './sources.js';
 
-interface Sources {
-  readonly storage: Pick<Storage, 'model'>;
-  readonly replica: Replica;
-  routers(): RouterService | undefined;
-}
-
-export function gatherAdoption({ storage, routers }: Sources): AdoptionFacts {
+export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionFacts {
   return {
     entities: Object.values(storage.model.countsByKind()).reduce((sum, each) => sum + each, 0),
     routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities }) => ({
@@ -27,7 +19,10 @@ export function gatherAdoption({ storage, routers }: Sources): AdoptionFacts {
   };
 }
 
-export async function adoptRouters(sources: Sources, given: Parameters<Actions['adoptRouters']>[0]): Promise<void> {
+export async function adoptRouters(
+  sources: WorkflowSources,
+  given: Parameters<Actions['adoptRouters']>[0],
+): Promise<void> {
   const { storage, replica } = sources;
   await succeed(sources, given.clusterIds);
   const epoch = Math.max(given.epoch, storage.model.meta()?.position.timeline.epoch ?? 0);
@@ -44,7 +39,7 @@ export async function adoptRouters(sources: Sources, given: Parameters<Actions['
 }
 
 /** Lets the routers of these clusters follow this one, as soon as its epoch is higher than theirs. */
-export async function succeed(sources: Sources, clusterIds: readonly string[]): Promise<void> {
+export async function succeed(sources: WorkflowSources, clusterIds: readonly string[]): Promise<void> {
   const others = clusterIds.filter((id) => id !== sources.storage.model.meta()?.clusterId);
   if (others.length > 0 && isGateRaised(sources.storage.model, 'router-adoption'))
     await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });

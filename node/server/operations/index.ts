@@ -5,21 +5,24 @@ import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
+import type { Context } from '../context/index.js';
 import { createActions } from './actions.js';
-import type { WorkflowSources } from './sources.js';
+import type { OperationParts } from './sources.js';
 
 /** The same refusal is told again after this time. */
 const sameRefusalMs = 60_000;
 
 export class OperationService {
-  readonly #options: WorkflowSources;
+  readonly #context: Context;
+  readonly #parts: OperationParts;
   readonly #engine: OperationEngine;
   /** The last one that was told. */
   #refusal = { message: '', atMs: 0 };
 
-  constructor(options: WorkflowSources) {
-    this.#options = options;
-    this.#engine = new OperationEngine(createActions(options), options.nodeId);
+  constructor(context: Context, parts: OperationParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#engine = new OperationEngine(createActions({ ...context, ...parts }), context.nodeId);
   }
 
   /** Id of the operation that runs here. */
@@ -30,7 +33,7 @@ export class OperationService {
   /** Clients ask for a plan first, and do not start an operation that its checks stop: so this is where it is refused. */
   async plan(parameters: WorkflowParameters, { from }: RequestContext): Promise<OperationPlan> {
     this.#checkMode(parameters);
-    await readBarrier(this.#options.replica);
+    await readBarrier(this.#parts.replica);
     const plan = await this.#engine.plan(parameters);
     if (!plan.mayRun) this.#tellRefusal(parameters, from, checkFailed(plan));
     return plan;
@@ -39,7 +42,7 @@ export class OperationService {
   /** A retry with the same request id finds the operation that the first request began. */
   async start(parameters: WorkflowParameters, { requestId, from, origin }: RequestContext): Promise<Operation> {
     this.#checkMode(parameters);
-    await readBarrier(this.#options.replica);
+    await readBarrier(this.#parts.replica);
     try {
       return await this.#engine.start(parameters, { id: requestId, requestedBy: from, origin });
     } catch (error) {
@@ -52,24 +55,24 @@ export class OperationService {
   /** The operator may check again every second until the reason is gone, which is one event. */
   #tellRefusal(parameters: WorkflowParameters, from: string, { message: why }: QuorateError): void {
     const message = `${from} was refused: ${workflowOf(parameters).title(parameters)}: ${why}`;
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     if (message !== this.#refusal.message || now - this.#refusal.atMs > sameRefusalMs)
-      this.#options.events.cluster('operation.refused', { message });
+      this.#context.events.cluster('operation.refused', { message });
     this.#refusal = { message, atMs: now };
   }
 
   async cancel(id: string, { from, origin }: RequestContext): Promise<Operation> {
-    await readBarrier(this.#options.replica);
+    await readBarrier(this.#parts.replica);
     return this.#engine.cancel(id, { requestedBy: from, origin });
   }
 
   async planResume(id: string): Promise<ResumePlan> {
-    await readBarrier(this.#options.replica);
+    await readBarrier(this.#parts.replica);
     return this.#engine.planResume(id);
   }
 
   async resume(id: string, { requestId, from, origin }: RequestContext): Promise<Operation> {
-    await readBarrier(this.#options.replica);
+    await readBarrier(this.#parts.replica);
     return this.#engine.letGoOn(id, { requestId, requestedBy: from, origin });
   }
 
@@ -83,7 +86,7 @@ export class OperationService {
   #checkMode(parameters: WorkflowParameters): void {
     const { needs } = workflowOf(parameters);
     const worksAlone = needs === 'mode' || needs === 'adoption';
-    if (this.#options.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
+    if (this.#parts.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
   }
 
   stop(): void {

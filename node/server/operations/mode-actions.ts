@@ -9,7 +9,7 @@ import type { Actions, RoutersArrived } from '../../workflows/actions.js';
 import type { ModeFacts } from '../../workflows/facts.js';
 import { RouterArrival, readerOf } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
-import type { ModeSources, WorkflowSources } from './sources.js';
+import type { WorkflowSources } from './sources.js';
 
 type ModeActions = Pick<Actions, 'allPublished' | 'changeMode' | 'routersArrived'>;
 
@@ -21,8 +21,8 @@ export interface ModeWork {
 /** After this many heartbeat intervals, every connected router has been heard. */
 const heartbeatsToHearAll = 2.5;
 
-export function createModeActions(sources: WorkflowSources, mode: ModeSources): ModeWork {
-  const { storage, clock, events, connection, nodeId, board } = sources;
+export function createModeActions(sources: WorkflowSources): ModeWork {
+  const { mode, storage, clock, events, connection, nodeId, board } = sources;
   const arrival = new RouterArrival({
     routers: () => sources.routers(),
     reader: readerOf(storage.model),
@@ -51,7 +51,7 @@ export function createModeActions(sources: WorkflowSources, mode: ModeSources): 
       reloaded.add(router);
     }
     if (seen.waitingFor.length === 0) arrival.end();
-    return { ...seen, heardAll: mode.routersHeardForMs() >= mode.routerHeartbeatMs * heartbeatsToHearAll };
+    return { ...seen, heardAll: mode.routersHeardForMs() >= sources.routerHeartbeatMs * heartbeatsToHearAll };
   }
 
   async function gather(): Promise<ModeFacts> {

@@ -9,30 +9,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import type { Clock } from '../../member/clock.js';
 import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-transfer.js';
-import type { Transport } from '../../member/transport/index.js';
 import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
-import type {
-  KindDifference,
-  SnapshotFile,
-  SnapshotManifest,
-  Staging,
-  StagingMeta,
-  Storage,
-} from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-
-export interface RestoreFilesOptions {
-  readonly storage: Storage;
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly dataDirectory: string;
-  readonly backupDirectory: string;
-}
+import type { KindDifference, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
 
 type State = 'receiving' | 'verifying' | 'ready' | 'failed';
 
@@ -52,14 +34,14 @@ const differencesKeptMs = 10_000;
 const askTimeoutMs = 2_000;
 
 export class RestoreFiles {
-  readonly #options: RestoreFilesOptions;
+  readonly #context: Context;
   #held: Held | undefined;
   #differences:
     | { readonly held: Held; readonly counted: Promise<readonly KindDifference[]>; countedAt: number | null }
     | undefined;
 
-  constructor(options: RestoreFilesOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Takes one piece from an operator, or reports the progress. @throws QuorateError why the file cannot be restored */
@@ -76,7 +58,7 @@ export class RestoreFiles {
    */
   async fetchFromOthers(meta: StagingMeta, others: readonly NodeId[]): Promise<void> {
     if (this.#find(meta) !== undefined) return;
-    const { transport } = this.#options;
+    const { transport } = this.#context;
     const body = encode({ sha256: meta.sha256, sizeBytes: meta.sizeBytes, fetchFrom: null });
     const holds = async (other: NodeId): Promise<NodeId> => {
       const answer = await transport.request(other, 'restore.ask', body, askTimeoutMs);
@@ -90,13 +72,13 @@ export class RestoreFiles {
 
   /** Takes a file from the backup folder, after verifying it there. */
   async take({ name }: ApiParsedParams<'restore.take'>): Promise<ApiResult<'restore.take'>> {
-    const path = join(this.#options.backupDirectory, name);
+    const path = join(this.#context.backupDirectory, name);
     // A name has no slash, so only a link could lead out of the folder.
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true)
       throw new QuorateError('not-found', `there is no file ${name} in the folder for backups`, {
         remedy: 'List the snapshots: `quorate snapshot list`.',
       });
-    const file = await this.#options.storage.inspectSnapshot(path);
+    const file = await this.#context.storage.inspectSnapshot(path);
     const held = this.#begin(file);
     if (held.state === 'receiving' && !held.comesByItself) this.#bring(held, () => this.#copy(held, file));
     return { sha256: file.sha256, sizeBytes: file.sizeBytes, state: held.state };
@@ -104,7 +86,7 @@ export class RestoreFiles {
 
   /** Answers a request of another member or of the workflow. */
   ask({ fetchFrom, ...meta }: RestoreAsk): RestoreAnswer {
-    const { storage, dataDirectory } = this.#options;
+    const { storage, dataDirectory } = this.#context;
     let held = this.#find(meta);
     let refusal: string | undefined;
     if (fetchFrom !== null && (held === undefined || held.state !== 'ready')) {
@@ -128,7 +110,7 @@ export class RestoreFiles {
 
   discard(sha256: string): void {
     if (this.#held?.meta.sha256 === sha256) this.#held = undefined;
-    if (this.#options.storage.stagedRestore()?.sha256 === sha256) this.#options.storage.discardRestore();
+    if (this.#context.storage.stagedRestore()?.sha256 === sha256) this.#context.storage.discardRestore();
   }
 
   /** The manifest of the file that is ready here. */
@@ -140,7 +122,7 @@ export class RestoreFiles {
   async differences(sha256: string): Promise<readonly KindDifference[]> {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'the file is not here');
-    const { storage, clock } = this.#options;
+    const { storage, clock } = this.#context;
     const kept = this.#differences;
     // For a large model, counting takes longer than a client waits before it repeats the request.
     const isFresh = kept?.countedAt === null || clock.monotonicMs() - (kept?.countedAt ?? 0) < differencesKeptMs;
@@ -165,14 +147,14 @@ export class RestoreFiles {
   #find(meta: StagingMeta): Held | undefined {
     const held = this.#heldOf(meta);
     if (held !== undefined) return held;
-    return this.#options.storage.stagedRestore()?.sha256 === meta.sha256 ? this.#begin(meta) : undefined;
+    return this.#context.storage.stagedRestore()?.sha256 === meta.sha256 ? this.#begin(meta) : undefined;
   }
 
   #heldOf({ sha256 }: StagingMeta): Held | undefined {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) return undefined;
     // Storage deletes the file after the restore, or if the disk has changed it.
-    const isGone = held.state === 'ready' && this.#options.storage.stagedRestore() === null;
+    const isGone = held.state === 'ready' && this.#context.storage.stagedRestore() === null;
     return isGone ? undefined : held;
   }
 
@@ -181,7 +163,7 @@ export class RestoreFiles {
     if (known !== undefined && known.state !== 'failed') return known;
     this.#refuseWhileInUse(sha256);
     const meta = { sha256, sizeBytes };
-    const staging = this.#options.storage.beginRestore(meta);
+    const staging = this.#context.storage.beginRestore(meta);
     const held: Held = {
       meta,
       staging,
@@ -196,7 +178,7 @@ export class RestoreFiles {
   }
 
   #refuseWhileInUse(sha256: string): void {
-    const running = this.#options.storage.model
+    const running = this.#context.storage.model
       .records('operation')
       .map(({ value }) => value.operation)
       .find(isUnderWay);
@@ -226,7 +208,7 @@ export class RestoreFiles {
   }
 
   async #copy(held: Held, file: SnapshotFile): Promise<void> {
-    const { storage } = this.#options;
+    const { storage } = this.#context;
     while (this.#held === held && held.staging.receivedBytes < file.sizeBytes) {
       const offset = held.staging.receivedBytes;
       if (!held.staging.writeChunk(offset, storage.readSnapshotChunk(file, offset, chunkBytesMax)))
@@ -236,7 +218,7 @@ export class RestoreFiles {
   }
 
   #pull(held: Held, from: string): Promise<void> {
-    const { transport, clock } = this.#options;
+    const { transport, clock } = this.#context;
     return pullChunks({ transport, clock, pace: defaultPace }, from, held.staging, () => this.#held === held);
   }
 
@@ -262,9 +244,9 @@ export class RestoreFiles {
   #fail(held: Held, error: unknown): void {
     held.state = 'failed';
     held.problem = toQuorateError(error);
-    this.#options.log.warn('restore-file-refused', 'a file that is to be restored was refused', {
+    this.#context.log.warn('restore-file-refused', 'a file that is to be restored was refused', {
       error: held.problem.message,
     });
-    if (this.#held === held) this.#options.storage.discardRestore();
+    if (this.#held === held) this.#context.storage.discardRestore();
   }
 }

@@ -19,7 +19,6 @@ import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { AlarmCode } from './alarms.js';
-import type { Holdings } from './log-extent.js';
 
 export interface StatusSources {
   readonly config: ControllerConfig;
@@ -35,7 +34,11 @@ export interface StatusSources {
   readonly replica: Replica | undefined;
   /** Status of the Raft log here, also after this controller was removed; undefined without a valid log. */
   readonly log: RaftStatus | null | undefined;
-  readonly holdings: Holdings;
+  /** How much of the log this controller holds, and what silent members last reported. */
+  readonly holdings: {
+    own(raft: RaftStatus): NodeStatus['held'];
+    silent(own: Pick<NodeStatus, 'node' | 'clusterId' | 'logTimeline'>): NodeStatus['silent'];
+  };
   readonly publishedIndex: number;
   readonly routers: { readonly online: number; readonly known: number };
   readonly counters: Readonly<Record<string, number>>;

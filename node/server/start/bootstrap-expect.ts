@@ -18,56 +18,40 @@ import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { knowsEarlierCluster } from '../../../messaging/health/members.js';
-import { timelineSchema } from '../../../messaging/position.js';
-import { type Member as MemberRecord, memberSchema, type NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
+import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Member } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
-import type { PeerVerb, Transport } from '../../member/transport/index.js';
-import type { NoteStore } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { HeardStatus } from '../watch/status-board.js';
+import type { PeerVerb } from '../../member/transport/index.js';
+import type { Context } from '../context/index.js';
+import type { StatusBoard } from '../watch/status-board.js';
 import type { Seat } from './bootstrap-lock.js';
+import { type ClusterPlan, unusedPlan } from './cluster-plan.js';
 import type { EarlierCluster } from './earlier-cluster.js';
 
-/** The plan that each founder writes, the same on all. */
-export const clusterPlanSchema = z.object({
-  clusterId: z.string().min(1).max(64),
-  timeline: timelineSchema,
-  members: z.array(memberSchema).min(1).max(16),
-});
-export type ClusterPlan = z.infer<typeof clusterPlanSchema>;
-
 export const promiseAskSchema = z.object({ clusterId: z.string().min(1).max(64) });
-export interface FoundingOptions {
-  readonly nodeId: string;
-  /** Number of voters for the new cluster; undefined: this controller begins none by itself. */
-  readonly expected: number | undefined;
-  readonly clock: Clock;
-  readonly log: Pick<Log, 'info'>;
-  readonly transport: Pick<Transport, 'request'>;
+
+export interface FoundingParts {
   readonly seat: Pick<Seat, 'take' | 'hold' | 'release'>;
-  readonly notes: NoteStore;
-  readonly earlier: Pick<EarlierCluster, 'sign' | 'hasSearched' | 'start' | 'stop' | 'report' | 'overrule'>;
-  readonly heard: () => readonly HeardStatus[];
-  /** Asks all controllers for their status now. */
-  readonly collect: () => Promise<readonly NodeStatus[]>;
-  readonly status: () => NodeStatus;
-  /** The plan that began this member's cluster, as long as nothing was added since. */
-  readonly unusedPlan: () => ClusterPlan | undefined;
+  readonly earlier: EarlierCluster;
+  readonly board: Pick<StatusBoard, 'all'>;
+  readonly report: { status(): NodeStatus };
+  readonly replica: { readonly member: Pick<Member, 'campaign'> | undefined };
   /** Writes the plan and starts as a member of it. */
   readonly adopt: (plan: ClusterPlan) => Promise<void>;
-  readonly campaign: () => void;
 }
 
 const lookEveryMs = 250;
 /** A controller that was silent for longer may be gone. */
 const freshMs = 3_000;
+/** The first of the founders listens this long for an existing cluster. */
+const listenMs = 500;
 const askTimeoutMs = 2_000;
 /** Lifetime of a promise: a founder that needs longer has failed. */
 const promiseMs = 10_000;
 
 export class Founding {
-  readonly #options: FoundingOptions;
+  readonly #context: Context;
+  readonly #parts: FoundingParts;
   #stopLooking: (() => void) | undefined;
   #working = false;
   #promised: { readonly by: string; readonly clusterId: string; readonly atMs: number } | undefined;
@@ -75,31 +59,34 @@ export class Founding {
   /** Whether this controller begins a cluster with itself as the only voter, or tries to. */
   #beginsAlone = false;
 
-  constructor(options: FoundingOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: FoundingParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   start(): void {
-    const { clock, status, earlier } = this.#options;
-    if (status().state === 'blank') earlier.start();
+    const { clock } = this.#context;
+    const { report, earlier } = this.#parts;
+    if (report.status().state === 'blank') earlier.start();
     this.#stopLooking ??= clock.every(lookEveryMs, () => void this.#look());
   }
 
   stop(): void {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
-    this.#options.earlier.stop();
+    this.#parts.earlier.stop();
   }
 
   // --------------------------------------------------------------------------------------------------- what others ask
 
   /** @throws QuorateError `cluster-exists` if a cluster exists or another one is being begun. */
   promise(by: string, { clusterId }: z.infer<typeof promiseAskSchema>): void {
-    const { nodeId, clock, status, earlier, notes } = this.#options;
+    const { nodeId, clock, storage } = this.#context;
+    const { report, earlier } = this.#parts;
     const refuse = (because: string): never => {
       throw new QuorateError('cluster-exists', because);
     };
-    const own = status();
+    const own = report.status();
     if (own.clusterId !== null) refuse(`${nodeId} belongs to the cluster ${own.clusterId} of this name`);
     if (this.#working || this.#beginsAlone) refuse(`${nodeId} is beginning a cluster of this name`);
     if (earlier.sign !== undefined) refuse(`${nodeId} knows of an earlier cluster of this name: ${earlier.sign}`);
@@ -107,14 +94,14 @@ export class Founding {
     const held = this.#promised;
     const isOther = held !== undefined && held.clusterId !== clusterId && held.by !== by;
     if (isOther && now - held.atMs < promiseMs) refuse(`${nodeId} has promised ${held.by} to begin a cluster with it`);
-    notes.note({ promisedPlan: clusterId });
+    storage.raft.note({ promisedPlan: clusterId });
     this.#promised = { by, clusterId, atMs: now };
   }
 
   /** An operator wants a new cluster in spite of the signs of an earlier one. @throws QuorateError `cluster-exists` */
   overruleSigns(): void {
-    const { status, earlier } = this.#options;
-    const there = [status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
+    const { report, earlier } = this.#parts;
+    const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
     if (there !== undefined)
       throw new QuorateError('cluster-exists', `${there.node} belongs to the cluster ${there.clusterId} of this name`, {
         remedy: `Use that cluster: \`quorate status\`. To give it up, stop ${there.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
@@ -124,9 +111,10 @@ export class Founding {
 
   /** The others have promised too: the cluster begins. @throws QuorateError `cluster-exists` */
   async begin(by: string, plan: ClusterPlan): Promise<void> {
-    const { nodeId, status, notes, adopt } = this.#options;
-    if (status().clusterId === plan.clusterId) return;
-    const isPromised = notes.notes().promisedPlan === plan.clusterId && !this.#working;
+    const { nodeId, storage } = this.#context;
+    const { report, adopt } = this.#parts;
+    if (report.status().clusterId === plan.clusterId) return;
+    const isPromised = storage.raft.notes().promisedPlan === plan.clusterId && !this.#working;
     if (!isPromised || !plan.members.some(({ id }) => id === nodeId))
       throw new QuorateError('cluster-exists', `${nodeId} has not promised ${by} to begin this cluster`);
     this.#working = true;
@@ -141,7 +129,8 @@ export class Founding {
 
   /** Whether this controller may begin a cluster of one voter. @throws QuorateError `cluster-exists` */
   async agreeToBeginAlone(listen: () => Promise<void>): Promise<void> {
-    const { seat, nodeId } = this.#options;
+    const { nodeId } = this.#context;
+    const { seat } = this.#parts;
     this.#beginsAlone = true;
     seat.take();
     try {
@@ -170,12 +159,12 @@ export class Founding {
     if (this.#working) return;
     this.#working = true;
     try {
-      const own = this.#options.status();
+      const own = this.#parts.report.status();
       if (own.state === 'member') await this.#complete();
       else if (own.state === 'blank' && own.clusterId === null) await this.#gather(own);
     } catch (error) {
       const because = toQuorateError(error).message;
-      if (because !== this.#lastReason) this.#options.log.info('the cluster has not begun yet', { because });
+      if (because !== this.#lastReason) this.#context.log.info('the cluster has not begun yet', { because });
       this.#lastReason = because;
     } finally {
       this.#working = false;
@@ -183,13 +172,17 @@ export class Founding {
   }
 
   async #gather(own: NodeStatus): Promise<void> {
-    const { expected, clock, collect, nodeId, log, seat, earlier, adopt } = this.#options;
+    const { config, clock, client, nodeId, log } = this.#context;
+    const { seat, earlier, adopt } = this.#parts;
+    const expected = config.bootstrapExpect;
     if (expected === undefined) return;
     earlier.report();
     if (earlier.sign !== undefined || !earlier.hasSearched || this.#hasPromised(clock.monotonicMs())) return;
     if (!isFirst(foundersAmong([own, ...this.#fresh()], expected), nodeId)) return;
     // Ask now, because earlier statuses may be old, and an existing cluster may not have been heard yet.
-    const heard = new Map([...this.#fresh(), ...(await collect())].map((status) => [status.node, status]));
+    const heard = new Map(
+      [...this.#fresh(), ...(await client.collectStatus(listenMs))].map((status) => [status.node, status]),
+    );
     heard.set(nodeId, own);
     const founders = foundersAmong([...heard.values()], expected);
     if (!isFirst(founders, nodeId)) return;
@@ -212,14 +205,13 @@ export class Founding {
     }
     log.info('began a new cluster', { clusterId: plan.clusterId, voters: plan.members.map(({ id }) => id) });
     await Promise.all(others.map(({ node }) => this.#tell(node, plan)));
-    this.#options.campaign();
+    this.#parts.replica.member?.campaign();
   }
 
   /** Tells the plan to founders that missed the beginning, until there is a leader, which calls them back instead. */
   async #complete(): Promise<void> {
-    const { earlier, unusedPlan } = this.#options;
-    earlier.stop();
-    const plan = unusedPlan();
+    this.#parts.earlier.stop();
+    const plan = unusedPlan(this.#context.storage);
     if (plan === undefined) return this.stop();
     const missing = this.#fresh().filter(
       (status) => waits(status) && plan.members.some(({ id }) => id === status.node),
@@ -237,7 +229,7 @@ export class Founding {
   }
 
   #request(node: string, verb: PeerVerb, body: unknown): Promise<Uint8Array> {
-    return this.#options.transport.request(node, verb, encode(body), askTimeoutMs);
+    return this.#context.transport.request(node, verb, encode(body), askTimeoutMs);
   }
 
   #hasPromised(now: number): boolean {
@@ -246,9 +238,10 @@ export class Founding {
 
   /** Recent statuses of the other controllers. */
   #fresh(): readonly NodeStatus[] {
-    const { heard, clock, nodeId } = this.#options;
+    const { clock, nodeId } = this.#context;
     const now = clock.monotonicMs();
-    return heard()
+    return this.#parts.board
+      .all()
       .filter(({ status, heardAtMs }) => status.node !== nodeId && now - heardAtMs < freshMs)
       .map(({ status }) => status);
   }

@@ -10,17 +10,12 @@ import { createApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { isOwnInbox, type Subjects, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../member/clock.js';
+import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
+import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';
 
-export interface SeatOptions {
-  /** Does not hear its own messages. */
-  readonly connection: NatsConnection;
-  readonly subjects: Subjects;
-  readonly nodeId: string;
-  readonly clock: Clock;
-  readonly status: () => NodeStatus;
+export interface SeatParts {
+  readonly report: { status(): NodeStatus };
 }
 
 const askTimeoutMs = 2_500;
@@ -30,21 +25,30 @@ const patienceMs = 30_000;
 const answerBytesMax = 1024 * 1024;
 
 export class Seat {
-  readonly #options: SeatOptions;
+  readonly #context: Context;
+  readonly #parts: SeatParts;
+  /** This connection does not hear its own messages. */
+  readonly #connection: NatsConnection;
   #subscription: Subscription | undefined;
 
-  constructor(options: SeatOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: SeatParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#connection = context.connections.control;
+    context.signals.on('leadership', ({ leader }) => {
+      if (leader !== undefined) void this.passTo(context.connections.service);
+    });
   }
 
   take(): void {
-    const { connection, subjects, nodeId, status } = this.#options;
+    const { subjects, nodeId } = this.#context;
+    const connection = this.#connection;
     this.#subscription ??= connection.subscribe(subjectPatternsOf(subjects.cluster).api('leader', '*', 'status.get'), {
       callback: (error, { subject, reply }) => {
         if (error !== null || !isOwnInbox(subjects, reply, ['controller', 'operator'], subjectToken(subject, 2)))
           return;
         const answer = { node: nodeId, bytesMax: connection.info?.max_payload ?? answerBytesMax };
-        connection.publish(reply, encodeAnswer('status.get', status(), answer));
+        connection.publish(reply, encodeAnswer('status.get', this.#parts.report.status(), answer));
       },
     });
   }
@@ -54,7 +58,7 @@ export class Seat {
    * @throws QuorateError `cluster-exists`, `id-in-use`
    */
   async hold(): Promise<void> {
-    const { clock, nodeId } = this.#options;
+    const { clock, nodeId } = this.#context;
     const patientUntil = clock.monotonicMs() + patienceMs;
     for (;;) {
       const other = await this.#askForLeader();
@@ -88,8 +92,8 @@ export class Seat {
   }
 
   async #askForLeader(): Promise<NodeStatus | 'nobody' | 'silent'> {
-    const { connection, subjects, nodeId } = this.#options;
-    const client = createApiClient({ connection, cluster: subjects.cluster, from: nodeId });
+    const { cluster, nodeId } = this.#context;
+    const client = createApiClient({ connection: this.#connection, cluster, from: nodeId });
     const once = { node: 'leader', timeoutMs: askTimeoutMs, retry: false };
     try {
       return await client.request('status.get', {}, once);

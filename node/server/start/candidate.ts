@@ -12,7 +12,7 @@ import type { CredentialTrial } from '../watch/credentials.js';
 /** A disk measurement is reused for this long, because each one writes to the disk and waits for it. */
 const diskMeasuredMs = 1_000;
 
-export interface CandidateSources {
+export interface CandidateParts {
   readonly credentials: CredentialTrial;
   readonly replica: LocalReplica;
   readonly services: { stop(): void };
@@ -20,12 +20,12 @@ export interface CandidateSources {
 
 export class Candidate {
   readonly #context: Context;
-  readonly #sources: CandidateSources;
+  readonly #parts: CandidateParts;
   #disk: { readonly atMs: number; readonly found: ReturnType<typeof measureDisk> } | undefined;
 
-  constructor(context: Context, sources: CandidateSources) {
+  constructor(context: Context, parts: CandidateParts) {
     this.#context = context;
-    this.#sources = sources;
+    this.#parts = parts;
   }
 
   async probe(from: string): Promise<Probe> {
@@ -41,7 +41,7 @@ export class Candidate {
       addresses: [...config.advertise],
       ...this.#measureDisk(),
       maxPayloadBytes: connections.service.info?.max_payload ?? 0,
-      deniedSubjects: await this.#sources.credentials.run(from),
+      deniedSubjects: await this.#parts.credentials.run(from),
     };
   }
 
@@ -72,7 +72,7 @@ export class Candidate {
     state.preparedFor = clusterId;
     state.preparedGeneration = generation;
     log.info('joining', { clusterId, generation, invitedBy: from });
-    this.#sources.replica.createMember().start();
+    this.#parts.replica.createMember().start();
     signals.emit('statusChanged');
   }
 
@@ -93,7 +93,7 @@ export class Candidate {
   /** An invitation for an earlier generation comes from a deposed leader, and must not replace the present one. */
   #isJoining({ clusterId, generation = 0 }: Invitation): boolean {
     const { preparedFor, preparedGeneration = 0 } = this.#context.state;
-    return preparedFor === clusterId && preparedGeneration >= generation && this.#sources.replica.member !== undefined;
+    return preparedFor === clusterId && preparedGeneration >= generation && this.#parts.replica.member !== undefined;
   }
 
   #refuseUnlessBlank(): void {
@@ -110,8 +110,8 @@ export class Candidate {
     if (state.now !== 'blank') return;
     state.preparedFor = null;
     state.preparedGeneration = undefined;
-    this.#sources.services.stop();
-    this.#sources.replica.stop();
+    this.#parts.services.stop();
+    this.#parts.replica.stop();
     signals.emit('statusChanged');
   }
 }

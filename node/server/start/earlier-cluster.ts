@@ -5,25 +5,15 @@
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
-import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { formatPosition, positionSchema } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../member/clock.js';
-import type { CataloguedSnapshot, NoteStore } from '../../storage/index.js';
-import type { Alarms } from '../publish/alarms.js';
+import { subjectToken } from '../../../messaging/subjects.js';
+import type { CataloguedSnapshot } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
+import type { StatusBoard } from '../watch/status-board.js';
 
-export interface EarlierClusterOptions {
-  readonly cluster: string;
-  readonly nodeId: string;
-  readonly connection: Pick<NatsConnection, 'subscribe'>;
-  readonly subjects: Subjects;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
-  readonly notes: NoteStore;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly onStatus: (listener: (status: NodeStatus) => void) => () => void;
-  readonly backups: () => Promise<readonly CataloguedSnapshot[]>;
-  readonly routerHeartbeatMs: number;
+export interface EarlierClusterParts {
+  readonly board: Pick<StatusBoard, 'onStatus'>;
 }
 
 /** The fields that hellos and heartbeats share. */
@@ -35,31 +25,33 @@ const silentAfterMs = 3_000;
 const alarm = 'earlier-cluster';
 
 export class EarlierCluster {
-  readonly #options: EarlierClusterOptions;
+  readonly #context: Context;
+  readonly #parts: EarlierClusterParts;
   #stopListening: (() => void)[] = [];
   #listeningSinceMs = Number.POSITIVE_INFINITY;
   #memberHeardAtMs = Number.NEGATIVE_INFINITY;
   #hasReadBackups = false;
   #isOverruled = false;
 
-  constructor(options: EarlierClusterOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: EarlierClusterParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** The first sign, as a sentence; undefined if there is none. */
   get sign(): string | undefined {
-    return this.#options.notes.notes().earlierCluster;
+    return this.#context.storage.raft.notes().earlierCluster;
   }
 
   /** Whether every connected router has had time to speak, and the backup directory was read. */
   get hasSearched(): boolean {
-    const { clock, routerHeartbeatMs } = this.#options;
+    const { clock, routerHeartbeatMs } = this.#context;
     const hasListened = clock.monotonicMs() - this.#listeningSinceMs >= routerHeartbeatMs * heartbeatsToListen;
     return this.#isOverruled || (hasListened && this.#hasReadBackups);
   }
 
   start(): void {
-    const { connection, subjects, clock, onStatus } = this.#options;
+    const { connection, subjects, clock } = this.#context;
     this.#listeningSinceMs = clock.monotonicMs();
     const subscriptions = (['hello', 'heartbeat'] as const).map((verb) =>
       connection.subscribe(subjects.routerRequests(verb), {
@@ -73,7 +65,7 @@ export class EarlierCluster {
       }),
     );
     this.#stopListening = [
-      onStatus((status) => this.#heard(status)),
+      this.#parts.board.onStatus((status) => this.#heard(status)),
       ...subscriptions.map((each) => () => each.unsubscribe()),
     ];
     void this.#readBackups();
@@ -82,19 +74,19 @@ export class EarlierCluster {
   /** Call this when the controller is no longer blank. */
   stop(): void {
     for (const stop of this.#stopListening.splice(0)) stop();
-    this.#options.alarms.clear(alarm);
+    this.#context.alarms.clear(alarm);
   }
 
   /** An operator wants a new cluster. Routers and backups no longer count, but a member that is heard still does. */
   overrule(): void {
     this.#isOverruled = true;
-    this.#options.notes.note({ earlierCluster: undefined });
-    this.#options.alarms.clear(alarm);
+    this.#context.storage.raft.note({ earlierCluster: undefined });
+    this.#context.alarms.clear(alarm);
   }
 
   /** Shows the sign while it keeps a cluster from beginning. */
   report(): void {
-    const { alarms, clock, cluster, nodeId } = this.#options;
+    const { alarms, clock, cluster, nodeId } = this.#context;
     if (this.sign === undefined || clock.monotonicMs() - this.#memberHeardAtMs < silentAfterMs)
       return alarms.clear(alarm);
     alarms.raise(alarm, {
@@ -107,21 +99,32 @@ export class EarlierCluster {
   }
 
   #heard({ node, clusterId }: NodeStatus): void {
-    if (clusterId === null || node === this.#options.nodeId) return;
-    this.#memberHeardAtMs = this.#options.clock.monotonicMs();
+    if (clusterId === null || node === this.#context.nodeId) return;
+    this.#memberHeardAtMs = this.#context.clock.monotonicMs();
     this.#isOverruled = false;
     this.#found(`${node} belonged to it (cluster id ${clusterId})`);
   }
 
   async #readBackups(): Promise<void> {
-    const { backups, cluster } = this.#options;
+    const { cluster } = this.#context;
     // A directory that cannot be read has an alarm of its own.
-    const found = (await backups().catch(() => [])).find(({ manifest }) => manifest?.clusterName === cluster);
+    const found = (await this.#listBackups().catch(() => [])).find(({ manifest }) => manifest?.clusterName === cluster);
     if (found !== undefined && this.#stopListening.length > 0) this.#found(`${found.path} is a backup of it`);
     this.#hasReadBackups = true;
   }
 
+  async #listBackups(): Promise<readonly CataloguedSnapshot[]> {
+    const { config, openBackupFolder } = this.#context;
+    if (config.backup === undefined) return [];
+    const folder = openBackupFolder(config.backup.directory);
+    try {
+      return await folder.run('list');
+    } finally {
+      folder.close();
+    }
+  }
+
   #found(sign: string): void {
-    if (this.sign === undefined && !this.#isOverruled) this.#options.notes.note({ earlierCluster: sign });
+    if (this.sign === undefined && !this.#isOverruled) this.#context.storage.raft.note({ earlierCluster: sign });
   }
 }

@@ -4,35 +4,22 @@
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
-import type { VersionRange } from '../../../messaging/protocol.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../member/clock.js';
 import { createTimeline } from '../../member/start/timeline.js';
-import type { ModelMeta } from '../../model/store.js';
 import { initialConfiguration } from '../../raft/index.js';
-import type { DirectoryStorage, Storage } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
-import type { Log } from '../log/index.js';
+import type { Context } from '../context/index.js';
 import { idTakenOver } from '../watch/lost-past.js';
 import { isServed } from '../watch/rival-clusters.js';
-import type { ClusterPlan } from './bootstrap-expect.js';
+import type { Founding } from './bootstrap-expect.js';
+import { type ClusterPlan, isUnused } from './cluster-plan.js';
 import { inspectForRestore, stateFromFile } from './restore-beginning.js';
 
-export interface BeginningSources {
-  /** Listens while `listen` does, then asks others that want to begin. @throws QuorateError `cluster-exists` */
-  readonly agree: (listen: () => Promise<void>) => Promise<void>;
-  readonly config: ControllerConfig;
-  readonly storage: DirectoryStorage;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly client: ApiClient;
-  readonly version: string;
-  readonly protocol: VersionRange;
-}
+/** Asks other controllers that want to begin a cluster. */
+type Founders = Pick<Founding, 'agreeToBeginAlone'>;
 
 /** How long a controller that wants to begin a cluster listens for one that is there already. */
 const listenMs = 500;
@@ -42,21 +29,21 @@ const listenMs = 500;
  * passes `--bootstrap` must bring it back all the same. It starts blank, and the leader fills it up.
  * @throws QuorateError `cluster-exists`
  */
-export async function bootstrap(sources: BeginningSources): Promise<boolean> {
+export async function bootstrap(context: Context, founding: Founders): Promise<boolean> {
   try {
-    await agreeToBegin(sources, '--bootstrap');
+    await agreeToBegin(context, founding, '--bootstrap');
   } catch (error) {
     if (error instanceof QuorateError && error.details?.['isMember'] === true) return false;
     throw error;
   }
-  const plan = { clusterId: randomUUID(), timeline: createTimeline([]), members: [describeSelf(sources)] };
-  await beginCluster(sources, plan);
-  sources.log.info('began a new cluster', { clusterId: plan.clusterId });
+  const plan = { clusterId: randomUUID(), timeline: createTimeline([]), members: [describeSelf(context)] };
+  await beginCluster(context, plan);
+  context.log.info('began a new cluster', { clusterId: plan.clusterId });
   return true;
 }
 
 /** The first contents of a founder's storage, the same on all founders. */
-export async function beginCluster({ config, storage }: BeginningSources, plan: ClusterPlan): Promise<void> {
+export async function beginCluster({ config, storage }: Context, plan: ClusterPlan): Promise<void> {
   const { clusterId, timeline, members } = plan;
   await storage.initialise({
     identity: { clusterName: config.cluster, clusterId, nodeId: config.nodeId },
@@ -68,25 +55,13 @@ export async function beginCluster({ config, storage }: BeginningSources, plan: 
   });
 }
 
-/** The plan that began this directory's cluster, as long as nothing was added since. */
-export function unusedPlan({ model, raft }: Storage): ClusterPlan | undefined {
-  const meta = model.meta();
-  if (meta === undefined || !isUnused(meta, raft.lastIndex())) return undefined;
-  const { clusterId, position } = meta;
-  return { clusterId, timeline: position.timeline, members: model.records('member').map(({ value }) => value) };
-}
-
-function isUnused({ position, journalStart }: ModelMeta, lastIndex: number): boolean {
-  return position.index === journalStart && lastIndex <= position.index;
-}
-
 /** @throws QuorateError `cluster-exists`, and whatever is wrong with the file */
-export async function beginOnSnapshot(sources: BeginningSources): Promise<void> {
-  const { config, storage, log, clock } = sources;
+export async function beginOnSnapshot(context: Context, founding: Founders): Promise<void> {
+  const { config, storage, log, clock } = context;
   // Check the file first, so that its faults are reported even if another cluster exists.
   const file = await inspectForRestore(storage, config.restoreFrom ?? '');
-  await agreeToBegin(sources, '--restore-from');
-  const state = stateFromFile(file, config.cluster, describeSelf(sources), {
+  await agreeToBegin(context, founding, '--restore-from');
+  const state = stateFromFile(file, config.cluster, describeSelf(context), {
     requestedBy: config.nodeId,
     origin: hostname(),
     now: clock.now(),
@@ -97,14 +72,14 @@ export async function beginOnSnapshot(sources: BeginningSources): Promise<void> 
 }
 
 /** @throws QuorateError `cluster-exists` */
-export async function beginStandalone(sources: BeginningSources): Promise<void> {
-  const { config, storage, log } = sources;
-  await agreeToBegin(sources, '--standalone');
+export async function beginStandalone(context: Context, founding: Founders): Promise<void> {
+  const { config, storage, log } = context;
+  await agreeToBegin(context, founding, '--standalone');
   const clusterId = randomUUID();
   await storage.initialiseStandalone({
     identity: { clusterName: config.cluster, clusterId, nodeId: config.nodeId },
     timeline: createTimeline([]),
-    members: [describeSelf(sources)],
+    members: [describeSelf(context)],
   });
   log.info('began to serve alone', { clusterId });
 }
@@ -116,8 +91,8 @@ export async function beginStandalone(sources: BeginningSources): Promise<void> 
  * voter with an unused history gives way even to a cluster without a quorum.
  * @throws QuorateError `cluster-exists`
  */
-export async function listenIfAlone(sources: BeginningSources): Promise<void> {
-  const { config, storage } = sources;
+export async function listenIfAlone(context: Context): Promise<void> {
+  const { config, storage } = context;
   const meta = storage.model.meta();
   if (meta === undefined) return;
   const isJustBegun = isUnused(meta, storage.raft.lastIndex());
@@ -125,7 +100,7 @@ export async function listenIfAlone(sources: BeginningSources): Promise<void> {
   if (isShared && !isJustBegun) return;
   const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${config.nodeId}\`. If the other one is wrong, stop it first.`;
   await listenForOthers(
-    sources,
+    context,
     remedy,
     (other) => other.clusterId !== meta.clusterId && ((isJustBegun && !isShared) || isServed(other)),
   );
@@ -137,7 +112,7 @@ export async function listenIfAlone(sources: BeginningSources): Promise<void> {
  * once. A machine that was cloned may also bring the key of the other controller: then the question itself is refused.
  * @throws QuorateError `id-in-use`, `nats-refused`
  */
-export async function refuseToBeTwin({ config, client, storage }: BeginningSources): Promise<void> {
+export async function refuseToBeTwin({ config, client, storage }: Context): Promise<void> {
   const { nodeId, cluster } = config;
   const once = { node: nodeId, timeoutMs: listenMs, retry: false };
   const isBlank = storage.raft.identity() === null;
@@ -168,10 +143,7 @@ export async function refuseToBeTwin({ config, client, storage }: BeginningSourc
 
 /** @throws QuorateError `cluster-exists` with this remedy, if other controllers form a cluster of this name. */
 export async function listenForOthers(
-  {
-    config,
-    client,
-  }: Pick<BeginningSources, 'client'> & { readonly config: Pick<ControllerConfig, 'cluster' | 'nodeId'> },
+  { config, client }: Pick<Context, 'client'> & { readonly config: Pick<ControllerConfig, 'cluster' | 'nodeId'> },
   remedy: string,
   counts: (other: NodeStatus) => boolean = () => true,
 ): Promise<void> {
@@ -188,17 +160,21 @@ export async function listenForOthers(
 }
 
 /** Listens for an existing cluster, and for others that want to begin one now. @throws QuorateError `cluster-exists` */
-async function agreeToBegin(sources: BeginningSources, setting: string): Promise<void> {
-  const remedy = `Start it without ${setting}, then join it: quorate members join ${sources.config.nodeId}`;
+async function agreeToBegin(context: Context, founding: Founders, setting: string): Promise<void> {
+  const remedy = `Start it without ${setting}, then join it: quorate members join ${context.config.nodeId}`;
   try {
-    await sources.agree(() => listenForOthers(sources, remedy));
+    await founding.agreeToBeginAlone(async () => {
+      // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak later.
+      const whole = new Promise<void>((resolve) => context.clock.after(listenMs, resolve));
+      await Promise.all([listenForOthers(context, remedy), whole]);
+    });
   } catch (error) {
     const { code, message, details } = toQuorateError(error);
     throw code === 'cluster-exists' ? new QuorateError('cluster-exists', message, { remedy, details }) : error;
   }
 }
 
-function describeSelf({ config, version, clock, protocol }: BeginningSources): MemberRecord {
+function describeSelf({ config, version, clock, protocol }: Context): MemberRecord {
   return {
     id: config.nodeId,
     name: config.name,

@@ -16,52 +16,42 @@ import type { Timeline } from '../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../messaging/recovery.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
-import type { Transport } from '../../member/transport/index.js';
 import type { Begun, DirectoryStorage, RecoverRequest } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';
-import type { Log } from '../log/index.js';
-import type { EventPublisher } from '../publish/events.js';
+import type { Context } from '../context/index.js';
 import { recoveryRecord } from './recovery-record.js';
 
-export interface RecoveryOptions {
-  readonly nodeId: string;
-  readonly cluster: string;
-  readonly clock: Clock;
-  readonly storage: Pick<DirectoryStorage, 'recover'>;
-  readonly transport: Pick<Transport, 'request'>;
-  readonly log: Pick<Log, 'info' | 'warn' | 'error'>;
-  readonly events: Pick<EventPublisher, 'cluster'>;
-  /** Asks all controllers for their status now, and gathers the answers. */
-  readonly collect: () => Promise<readonly NodeStatus[]>;
-  readonly status: () => NodeStatus;
+export interface RecoveryParts {
+  readonly report: { status(): NodeStatus };
   /** Stops all parts that serve or write. */
   readonly pause: () => void;
-  /** Ends the controller. */
-  readonly fatal: (error: unknown) => void;
-  /** Makes ids of timelines; default: `randomUUID`. */
-  readonly newId?: () => string;
   /** Serves again as a member, with the present contents of storage. */
   readonly resume: (outcome: 'recovered' | 'as-before') => void;
+  /** Makes ids of timelines; default: `randomUUID`. */
+  readonly newId?: () => string;
 }
 
 /** A promise lasts this long: a million entities are recovered within it. */
 const claimMs = 120_000;
 const claimTimeoutMs = 2_000;
+/** A controller that is about to recover alone listens this long for others. */
+const listenMs = 1_000;
 
 export class Recovery {
-  readonly #options: RecoveryOptions;
+  readonly #context: Context;
+  readonly #parts: RecoveryParts;
   /** The controller that may recover, as far as this one has promised. */
   #claim: { readonly by: string; readonly untilMs: number } | undefined;
 
-  constructor(options: RecoveryOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: RecoveryParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** Another survivor asks for the promise. @throws QuorateError `quorum-present`, `recovery-running` */
   promise(by: string): void {
-    const leader = this.#options.status().raft?.leader ?? null;
+    const leader = this.#parts.report.status().raft?.leader ?? null;
     if (leader !== null) throw new QuorateError('quorum-present', `${leader} leads the cluster`);
     this.#take(by);
   }
@@ -74,7 +64,7 @@ export class Recovery {
     }: Pick<RecoverRequest, 'fromRemoved'> & { readonly leaveBehind: readonly string[] },
     by?: Requester & { readonly id: string },
   ): Promise<ApiResult<'recovery.begin'>> {
-    const { nodeId, events, clock } = this.#options;
+    const { nodeId, events, clock } = this.#context;
     const startedAt = clock.now();
     this.#take(nodeId);
     try {
@@ -82,8 +72,8 @@ export class Recovery {
       const others = survivors.map(({ node }) => node).filter((node) => node !== nodeId);
       await this.#askForPromises(others);
       // A leader may have been elected meanwhile.
-      if (this.#options.status().raft?.leader != null) throw new QuorateError('quorum-present');
-      const timeline = createTimelineUnasked(timelines, this.#options.newId);
+      if (this.#parts.report.status().raft?.leader != null) throw new QuorateError('quorum-present');
+      const timeline = createTimelineUnasked(timelines, this.#parts.newId);
       const record =
         by === undefined
           ? undefined
@@ -113,7 +103,7 @@ export class Recovery {
   }
 
   #take(by: string): void {
-    const { clock, nodeId } = this.#options;
+    const { clock, nodeId } = this.#context;
     const held = this.#claim;
     const leftSeconds = Math.ceil(((held?.untilMs ?? 0) - clock.monotonicMs()) / 1_000);
     if (held !== undefined && held.by !== by && leftSeconds > 0) {
@@ -133,9 +123,10 @@ export class Recovery {
     readonly survivors: readonly Survivor[];
     readonly timelines: readonly Timeline[];
   }> {
-    const { nodeId, collect, status } = this.#options;
-    const own = status();
-    const heard = [...(await collect()).filter((each) => each.node !== nodeId), status()];
+    const { nodeId, client } = this.#context;
+    const { report } = this.#parts;
+    const own = report.status();
+    const heard = [...(await client.collectStatus(listenMs)).filter((each) => each.node !== nodeId), report.status()];
     const view = viewOfRecovery(heard, own.clusterId ?? '');
     const self = view.survivors.find(({ node }) => node === nodeId);
     if (own.state === 'removed' && (self === undefined || !fromRemoved)) throw new QuorateError('removed');
@@ -159,7 +150,7 @@ export class Recovery {
   }
 
   async #askForPromises(others: readonly string[]): Promise<void> {
-    const { transport } = this.#options;
+    const { transport } = this.#context;
     await Promise.all(
       others.map((node) =>
         transport.request(node, 'recovery.claim', new Uint8Array(), claimTimeoutMs).catch((error: unknown) => {
@@ -175,7 +166,8 @@ export class Recovery {
     request: Pick<RecoverRequest, 'timeline' | 'leftBehind' | 'fromRemoved' | 'record'>,
   ): ReturnType<DirectoryStorage['recover']> {
     const { timeline, leftBehind } = request;
-    const { nodeId, cluster, storage, log, clock, pause, resume, fatal } = this.#options;
+    const { nodeId, cluster, storage, log, clock, onFatal } = this.#context;
+    const { pause, resume } = this.#parts;
     log.warn('recovery-begun', 'the quorum is lost for good: continuing alone', { epoch: timeline.epoch, leftBehind });
     let committed = false;
     pause();
@@ -194,7 +186,7 @@ export class Recovery {
       return recovered;
     } catch (error) {
       // After the commit, only the next opening can finish the recovery.
-      if (committed) fatal(error);
+      if (committed) onFatal(error);
       else resume('as-before');
       log.error(
         'recovery-failed',

@@ -5,12 +5,11 @@
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/health/expiry-watch.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
-import { Holdings } from '../publish/log-extent.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';
+import { Holdings } from './log-extent.js';
 import { idTakenOver, LostPast } from './lost-past.js';
 import { ModelKeeper } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
@@ -36,7 +35,6 @@ export class Watches {
   #stopLookingAtExpiry: (() => void) | undefined;
 
   constructor(context: Context) {
-    const { storage, state, signals } = context;
     this.#context = context;
     this.credentials = new CredentialTrial(context);
     this.senders = new SenderWatch(context);
@@ -45,23 +43,12 @@ export class Watches {
     this.disk = new DiskNews(context);
     this.directory = new DataDirectoryWatch(context);
     this.lostPast = new LostPast(context);
-    this.rivals = new RivalClusters({ ...context, onChange: () => signals.emit('rivalsChanged') });
-    this.board = new StatusBoard({
-      ...context,
-      onMismatch: (claimed, bound) => this.senders.mismatch('a status', claimed, bound),
-      isReplaced: ({ node, clusterId, generation = 0 }) => {
-        const meta = state.hasModel ? storage.model.meta() : undefined;
-        return meta?.clusterId === clusterId && generation < generationOf(meta.configuration, node);
-      },
-      onTwin: (status) => this.#heardTwin(status),
-    });
-    this.holdings = new Holdings({ ...context, board: this.board });
-    const timelines = createTimelineWatch(context);
-    const versions = new VersionWatch({ ...context, clusterId: () => state.clusterId() });
-    for (const watch of [timelines, versions, this.rivals, new ModelKeeper(context)])
+    this.rivals = new RivalClusters(context);
+    this.board = new StatusBoard(context, { senders: this.senders });
+    this.holdings = new Holdings(context, { board: this.board });
+    for (const watch of [new TimelineWatch(context), new VersionWatch(context), this.rivals, new ModelKeeper(context)])
       this.board.onStatus((status) => watch.heard(status));
-    signals.on('otherLog', (from, timeline, relation) => timelines.otherLog(from, timeline, relation));
-    signals.on('otherVersion', (from, theirs) => versions.refused(from, theirs));
+    context.signals.on('twinHeard', (status) => this.#heardTwin(status));
   }
 
   start(): void {
@@ -89,24 +76,6 @@ export class Watches {
     this.senders.twin(status);
     this.rivals.heard(status, false);
   }
-}
-
-function createTimelineWatch(context: Context): TimelineWatch {
-  const { nodeId, storage, state, signals, transport } = context;
-  return new TimelineWatch({
-    ...context,
-    clusterId: () => state.clusterId(),
-    logTimeline: () => state.logTimeline(),
-    timeline: () => state.timeline(),
-    isLeader: () => state.isLeading,
-    isLeftBehind: () => state.isLeftBehind,
-    configuration: () => storage.model.meta()?.configuration,
-    onLeftBehind: (by, timeline) => signals.emit('leftBehind', by, timeline),
-    tell: (to, toGeneration) => {
-      const generation = state.generation() ?? 0;
-      transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0, generation, toGeneration });
-    },
-  });
 }
 
 /** Returns a function that ends the watch. */

@@ -3,14 +3,12 @@
  * loss of the quorum, the operator chooses a survivor by these figures.
  */
 import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import type { RaftStatus } from '../../raft/index.js';
-import type { Storage } from '../../storage/index.js';
+import type { Context } from '../context/index.js';
+import type { StatusBoard } from './status-board.js';
 
-export interface HoldingsOptions {
-  readonly storage: Pick<Storage, 'raft' | 'model'>;
-  readonly board: { all(): readonly { readonly status: NodeStatus; readonly heardAtMs: number }[] };
-  readonly clock: Clock;
+export interface HoldingsParts {
+  readonly board: Pick<StatusBoard, 'all'>;
 }
 
 /** A controller publishes its status once a second; after this silence it counts as away. */
@@ -19,17 +17,19 @@ const silentAfterMs = 5_000;
 const silentMax = 16;
 
 export class Holdings {
-  readonly #options: HoldingsOptions;
+  readonly #context: Context;
+  readonly #parts: HoldingsParts;
   /** The last change, kept because reading it again may cost a large entity. */
   #lastChange: { readonly index: number; readonly at: number | null } = { index: 0, at: null };
 
-  constructor(options: HoldingsOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: HoldingsParts) {
+    this.#context = context;
+    this.#parts = parts;
   }
 
   /** `raft`: status of the core that runs on this log. */
   own(raft: RaftStatus): Held | null {
-    const { raft: log, model } = this.#options.storage;
+    const { raft: log, model } = this.#context.storage;
     const meta = model.meta();
     if (meta === undefined || meta.position.indexType !== 'raft') return null;
     // With a full disk, the core knows entries that are not stored and would be lost in a restart.
@@ -46,7 +46,8 @@ export class Holdings {
   }
 
   silent(own: Pick<NodeStatus, 'node' | 'clusterId' | 'logTimeline'>): SilentMember[] {
-    const { board, clock } = this.#options;
+    const { clock } = this.#context;
+    const { board } = this.#parts;
     const nowMs = clock.monotonicMs();
     return board
       .all()
@@ -63,7 +64,7 @@ export class Holdings {
 
   #lastChangeAt(index: number): number | null {
     if (index !== this.#lastChange.index) {
-      const [change] = index === 0 ? [] : this.#options.storage.model.changesAfter(index - 1, 1);
+      const [change] = index === 0 ? [] : this.#context.storage.model.changesAfter(index - 1, 1);
       this.#lastChange = { index, at: change?.at ?? null };
     }
     return this.#lastChange.at;

@@ -6,26 +6,9 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../member/clock.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
-import type { NoteStore, RaftStore, Storage } from '../../storage/index.js';
-import type { Log } from '../log/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
-
-export interface LostPastOptions {
-  readonly nodeId: string;
-  readonly dataDirectory: string;
-  readonly storage: {
-    readonly raft: Pick<RaftStore, 'lastIndex' | 'markRemoved' | 'markDamaged'> & NoteStore;
-    readonly model: Pick<Storage['model'], 'meta'>;
-  };
-  readonly clock: Clock;
-  readonly log: Pick<Log, 'info' | 'warn' | 'error'>;
-  readonly alarms: Alarms;
-  readonly events: Pick<EventPublisher, 'cluster'>;
-}
+import type { Context } from '../context/index.js';
 
 const watchEveryMs = 500;
 const lateAlarm = 'voted-after-loss';
@@ -66,19 +49,19 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
 }
 
 export class LostPast {
-  readonly #options: LostPastOptions;
+  readonly #context: Context;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
   /** The late doubts of the present member that were reported. */
   #lateRecoveries = 0;
 
-  constructor(options: LostPastOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Reports that a member which has just started lacks entries, until it has them again. */
   watchLostEntries({ core }: Member): void {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     this.stop();
     this.#lateRecoveries = 0;
     const look = (): void => {
@@ -91,7 +74,7 @@ export class LostPast {
 
   /** Equal models do not end this alarm: a leader may have replaced the lost entries on every member. */
   #lookAtLateRecoveries({ lateRecoveries }: Member['core']): void {
-    const { nodeId, storage, alarms, log } = this.#options;
+    const { nodeId, storage, alarms, log } = this.#context;
     const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
     if (lateRecoveries > this.#lateRecoveries) {
       this.#lateRecoveries = lateRecoveries;
@@ -110,7 +93,7 @@ export class LostPast {
 
   /** An operator has dealt with the late doubt. Returns whether there was one. */
   acknowledge(by: string): boolean {
-    const { storage, alarms, log } = this.#options;
+    const { storage, alarms, log } = this.#context;
     if (storage.raft.notes().promisedAfterLoss !== true) return false;
     storage.raft.note({ promisedAfterLoss: undefined });
     alarms.clear(lateAlarm);
@@ -119,7 +102,7 @@ export class LostPast {
   }
 
   #lookAtLostEntries(core: Member['core']): void {
-    const { nodeId, log, alarms, events, storage } = this.#options;
+    const { nodeId, log, alarms, events, storage } = this.#context;
     const before = this.#owes;
     // A recovering member first learns what it lost, and then fetches it. Keep the same code for both.
     this.#owes =
@@ -139,7 +122,7 @@ export class LostPast {
 
   /** Records that `by` has a newer log, which a recovery began without this controller. The member must have stopped. */
   leftBehind(by: string, leftBehindBy: Timeline): void {
-    const { storage, clock, log, dataDirectory } = this.#options;
+    const { storage, clock, log, dataDirectory } = this.#context;
     this.stop();
     const index = storage.model.meta()?.position.index ?? 0;
     writeWhenRoom(clock, () => storage.raft.markRemoved({ by, index, leftBehindBy }));
@@ -149,7 +132,7 @@ export class LostPast {
 
   /** Takes the controller out of service for good: the next start refuses too. */
   outOfService({ message: found }: QuorateError): void {
-    const { nodeId, storage, log, alarms, events } = this.#options;
+    const { nodeId, storage, log, alarms, events } = this.#context;
     this.stop();
     const message = `${nodeId} is out of service, because its data is damaged: ${found}`;
     const remedy = this.#remedy();
@@ -166,7 +149,7 @@ export class LostPast {
 
   /** A new member can replace this one only if there is another voter. */
   #remedy(): string {
-    const { nodeId, dataDirectory } = this.#options;
+    const { nodeId, dataDirectory } = this.#context;
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
     return this.#isAlone()
       ? `No other member has its model. Stop it, and run \`quorate doctor --data-dir ${shellWord(dataDirectory)}\`: it shows what is undamaged, and how to continue.`
@@ -175,7 +158,7 @@ export class LostPast {
 
   #isAlone(): boolean {
     try {
-      const meta = this.#options.storage.model.meta();
+      const meta = this.#context.storage.model.meta();
       return meta !== undefined && (meta.position.indexType === 'legacy' || meta.configuration.voters.length === 1);
     } catch {
       return false; // The configuration itself is damaged.
@@ -185,7 +168,7 @@ export class LostPast {
   stop(): void {
     this.#stopWatching?.();
     this.#stopWatching = undefined;
-    if (this.#owes !== undefined) this.#options.alarms.clear(this.#owes);
+    if (this.#owes !== undefined) this.#context.alarms.clear(this.#owes);
     this.#owes = undefined;
   }
 }

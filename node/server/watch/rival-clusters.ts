@@ -9,17 +9,7 @@
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
-import type { Clock } from '../../member/clock.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface RivalClustersOptions {
-  readonly clock: Pick<Clock, 'monotonicMs'>;
-  readonly nodeId: string;
-  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly dataDirectory: string;
-  /** Called when this cluster begins to stand aside, or to answer again. */
-  readonly onChange: () => void;
-}
+import type { Context } from '../context/index.js';
 
 /** The properties that decide between clusters of one name. */
 export interface Standing {
@@ -35,13 +25,13 @@ const rivalsMax = 16;
 const alarm = 'standing-aside';
 
 export class RivalClusters {
-  readonly #options: RivalClustersOptions;
+  readonly #context: Context;
   readonly #rivals = new Map<string, Standing & { readonly heardAtMs: number }>();
   #own: Standing | null = null;
   #standsAside = false;
 
-  constructor(options: RivalClustersOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   get standsAside(): boolean {
@@ -57,8 +47,8 @@ export class RivalClusters {
    * Takes every status that is heard, including this controller's own, and also removes clusters that are no longer heard. A
    * status with this controller's id may come from another process.
    */
-  heard(status: NodeStatus, isOwn = status.node === this.#options.nodeId): void {
-    const { clock, onChange } = this.#options;
+  heard(status: NodeStatus, isOwn = status.node === this.#context.nodeId): void {
+    const { clock, signals } = this.#context;
     const standing = standingOf(status);
     const heardAtMs = clock.monotonicMs();
     if (isOwn) this.#own = standing;
@@ -76,11 +66,11 @@ export class RivalClusters {
     this.#tell(status.cluster, first);
     if (this.#standsAside === (first !== undefined)) return;
     this.#standsAside = first !== undefined;
-    onChange();
+    signals.emit('rivalsChanged');
   }
 
   #tell(cluster: string, first: Standing | undefined): void {
-    const { alarms, dataDirectory } = this.#options;
+    const { alarms, dataDirectory } = this.#context;
     if (first === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {
       code: alarm,

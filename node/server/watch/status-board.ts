@@ -1,11 +1,13 @@
 /** The last status of every controller with this cluster's name, itself included. */
 import { parseJson } from '../../../messaging/api-client.js';
 import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/health/members.js';
-import type { NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
+import type { Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
-import { type Subjects, subjectToken } from '../../../messaging/subjects.js';
-import type { Clock } from '../../member/clock.js';
+import { subjectToken } from '../../../messaging/subjects.js';
+import { generationOf } from '../../raft/index.js';
+import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
+import type { SenderWatch } from './senders.js';
 
 export interface HeardStatus {
   readonly status: NodeStatus;
@@ -17,17 +19,8 @@ export interface HeardStatus {
   readonly strayAtMs: number;
 }
 
-interface StatusBoardOptions {
-  readonly connection: NatsConnection;
-  readonly subjects: Subjects;
-  readonly clock: Clock;
-  readonly nodeId: string;
-  /** Called when a status names another controller than its subject. */
-  readonly onMismatch: (claimed: string, bound: string) => void;
-  /** Whether the status comes from an old directory of an id that was joined again. */
-  readonly isReplaced?: (status: NodeStatus) => boolean;
-  /** Called when another process uses this controller's id. */
-  readonly onTwin: (status: NodeStatus) => void;
+export interface StatusBoardParts {
+  readonly senders: Pick<SenderWatch, 'mismatch'>;
 }
 
 /** Bound on statuses per second. A controller publishes one every 25 ms at most, so this leaves room. */
@@ -41,23 +34,25 @@ const controllersMax = 128;
 
 export class StatusBoard {
   readonly #heard = new Map<string, HeardStatus>();
-  readonly #options: StatusBoardOptions;
+  readonly #context: Context;
+  readonly #parts: StatusBoardParts;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
   readonly #limits: SenderLimits;
   #subscription: Subscription | undefined;
   undecodable = 0;
 
-  constructor(options: StatusBoardOptions) {
-    this.#options = options;
+  constructor(context: Context, parts: StatusBoardParts) {
+    this.#context = context;
+    this.#parts = parts;
     this.#limits = new SenderLimits({
       perSecondMax: statusesPerSecondMax,
       sendersMax: 10 * controllersMax,
-      now: () => options.clock.monotonicMs(),
+      now: () => context.clock.monotonicMs(),
     });
   }
 
   start(): void {
-    const { connection, subjects, nodeId, onMismatch, onTwin } = this.#options;
+    const { connection, subjects, nodeId, signals } = this.#context;
     this.#subscription = connection.subscribe(subjects.status('*'), {
       callback: (error, message) => {
         if (error !== null) return;
@@ -70,9 +65,9 @@ export class StatusBoard {
         const parsed = nodeStatusSchema.safeParse(parseJson(message));
         if (!parsed.success) this.undecodable += 1;
         else if (parsed.data.node !== subjectToken(message.subject, 1))
-          onMismatch(parsed.data.node, subjectToken(message.subject, 1));
+          this.#parts.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));
         else if (parsed.data.node !== nodeId) this.note(parsed.data);
-        else if (!this.#isOwn(parsed.data)) onTwin(parsed.data);
+        else if (!this.#isOwn(parsed.data)) signals.emit('twinHeard', parsed.data);
       },
     });
   }
@@ -83,13 +78,20 @@ export class StatusBoard {
 
   /** Our own statuses are noted before they are published. */
   #isOwn(status: NodeStatus): boolean {
-    const own = this.#heard.get(this.#options.nodeId)?.status;
+    const own = this.#heard.get(this.#context.nodeId)?.status;
     // This process may have raised its incarnation since it published the status.
     return own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation);
   }
 
+  /** Whether the status comes from an old directory of an id that was joined again. */
+  #isReplaced({ node, clusterId, generation = 0 }: NodeStatus): boolean {
+    const { state, storage } = this.#context;
+    const meta = state.hasModel ? storage.model.meta() : undefined;
+    return meta?.clusterId === clusterId && generation < generationOf(meta.configuration, node);
+  }
+
   note(status: NodeStatus): void {
-    if (status.node !== this.#options.nodeId && this.#options.isReplaced?.(status) === true) {
+    if (status.node !== this.#context.nodeId && this.#isReplaced(status)) {
       // Listeners tell it of its removal, but it must not stand in for the member that has its id now.
       for (const listener of this.#listeners) listener(status);
       return;
@@ -97,7 +99,7 @@ export class StatusBoard {
     const last = this.#heard.get(status.node);
     const entry = last !== undefined && isOfEarlierDirectory(last.status, status) ? undefined : last;
     const held = entry?.status;
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     const hasEnded = entry !== undefined && now - entry.heardAtMs > endedAfterMs;
     // A directory that was made blank counts its starts anew, so the start time tells which life is later.
     if (
@@ -142,15 +144,15 @@ export class StatusBoard {
 
   /** Ids of the other controllers of this cluster that are heard now. */
   othersOf(clusterId: string | null): readonly string[] {
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     return this.all()
       .filter(({ status, heardAtMs }) => status.clusterId === clusterId && now - heardAtMs <= endedAfterMs)
-      .flatMap(({ status }) => (clusterId === null || status.node === this.#options.nodeId ? [] : [status.node]));
+      .flatMap(({ status }) => (clusterId === null || status.node === this.#context.nodeId ? [] : [status.node]));
   }
 
   /** Facts for the judgement of health. */
   facts(cluster: string, isConnected: boolean): ClusterFacts {
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     return {
       now,
       startedAt: 0,

@@ -10,31 +10,9 @@
  */
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
 import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
-import { type Configuration, isRemoved } from '../../raft/index.js';
-import type { Alarms } from '../publish/alarms.js';
-import type { EventPublisher } from '../publish/events.js';
-
-export interface TimelineWatchOptions {
-  readonly clock: Clock;
-  readonly nodeId: string;
-  readonly alarms: Alarms;
-  readonly events: Pick<EventPublisher, 'cluster'>;
-  readonly clusterId: () => string | null;
-  /** The newest known timeline of the log; null on a controller without a history. */
-  readonly logTimeline: () => Timeline | null;
-  /** Present timeline of the model. */
-  readonly timeline: () => Timeline | null;
-  readonly isLeader: () => boolean;
-  readonly isLeftBehind: () => boolean;
-  /** Called when `by` has a newer log, so that this one was left behind. */
-  readonly onLeftBehind: (by: string, logTimeline: Timeline) => void;
-  /** The committed configuration, as applied here. */
-  readonly configuration: () => Configuration | undefined;
-  /** Tells a controller that our log is newer, or that it was removed. */
-  readonly tell: (node: string, generation: number) => void;
-}
+import { isRemoved } from '../../raft/index.js';
+import type { Context } from '../context/index.js';
 
 /** A controller that was left behind is told at most this often by each of the others. */
 const tellEveryMs = 100;
@@ -44,34 +22,35 @@ const rememberedMax = 128;
 const conflictForgottenMs = 60_000;
 
 export class TimelineWatch {
-  readonly #options: TimelineWatchOptions;
+  readonly #context: Context;
   readonly #toldAtMs = new Map<string, number>();
   readonly #conflictHeardAtMs = new Map<string, number>();
 
-  constructor(options: TimelineWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
+    context.signals.on('otherLog', (from, timeline, relation) => this.otherLog(from, timeline, relation));
   }
 
   /** Takes every status that is heard, including this controller's own. */
   heard(status: NodeStatus): void {
-    const { clusterId, logTimeline, timeline, nodeId } = this.#options;
+    const { nodeId, storage, state: own } = this.#context;
     this.#forgetSilent();
     if (status.node === nodeId) return;
-    const held = logTimeline();
-    if (held === null || status.clusterId === null || status.clusterId !== clusterId())
+    const held = own.logTimeline();
+    if (held === null || status.clusterId === null || status.clusterId !== own.clusterId())
       return this.#agrees(status.node);
     const relation = otherLogOf(held, status.logTimeline);
     if (relation !== undefined && status.logTimeline !== null)
       return this.otherLog(status.node, status.logTimeline, relation, status.state === 'removed');
     // The model here belongs to the old log, whose removals and timelines do not hold in the new one.
-    if (this.#options.isLeftBehind()) return this.#agrees(status.node);
+    if (own.isLeftBehind) return this.#agrees(status.node);
     // A learner never sends the first message: if it was removed while it was away, it would wait for a leader for ever.
     const { node, state, generation = 0 } = status;
-    const configuration = this.#options.configuration();
+    const configuration = storage.model.meta()?.configuration;
     if (state === 'member' && configuration !== undefined && isRemoved(configuration, node, generation))
-      this.#options.tell(node, generation);
+      this.#sendRemoved(node, generation);
     // Timelines in one log follow each other. Two with the same epoch could only come from two leaders at once.
-    const mine = timeline();
+    const mine = own.timeline();
     const theirs = status.position?.timeline;
     if (mine !== null && theirs !== undefined && relateTimelines(mine, theirs) === 'conflict')
       return this.#conflict(status.node, mine, theirs);
@@ -80,12 +59,12 @@ export class TimelineWatch {
 
   /** Handles a Raft message or a status of another log of this cluster. */
   otherLog(from: string, theirs: Timeline, relation: OtherLog, knowsOfRemoval = false): void {
-    const held = this.#options.logTimeline();
+    const held = this.#context.state.logTimeline();
     if (held === null) return;
     switch (relation) {
       case 'newer':
         this.#agrees(from);
-        this.#options.onLeftBehind(from, theirs);
+        this.#context.signals.emit('leftBehind', from, theirs);
         return;
       case 'older':
         this.#agrees(from);
@@ -98,24 +77,31 @@ export class TimelineWatch {
   }
 
   #tell(node: string): void {
-    const { clock, tell, isLeader, events } = this.#options;
+    const { clock, state, events } = this.#context;
     const now = clock.monotonicMs();
     const before = this.#toldAtMs.get(node);
     if (before !== undefined && now - before < tellEveryMs) return;
     this.#toldAtMs.delete(node);
     this.#toldAtMs.set(node, now);
     if (this.#toldAtMs.size > rememberedMax) this.#toldAtMs.delete(this.#toldAtMs.keys().next().value ?? '');
-    if (before === undefined && isLeader())
+    if (before === undefined && state.isLeading)
       events.cluster('member.left-behind', {
         peers: [{ id: node }],
         message: `${node} has returned with data from before the recovery; it is told that it was removed`,
       });
     // The timeline in the envelope tells the old directory. A new member of that id has a later generation, and ignores this.
-    tell(node, 0);
+    this.#sendRemoved(node, 0);
+  }
+
+  /** Tells a controller that it was removed, or that this log is newer than its own. */
+  #sendRemoved(to: string, toGeneration: number): void {
+    const { nodeId, state, transport } = this.#context;
+    const generation = state.generation() ?? 0;
+    transport.send({ type: 'removed', from: nodeId, to, term: 0, index: 0, generation, toGeneration });
   }
 
   #conflict(node: string, mine: Timeline, theirs: Timeline): void {
-    const { alarms, clock, events, isLeader } = this.#options;
+    const { alarms, clock, events, state } = this.#context;
     const isNew = !this.#conflictHeardAtMs.has(node);
     this.#conflictHeardAtMs.delete(node);
     this.#conflictHeardAtMs.set(node, clock.monotonicMs());
@@ -127,15 +113,15 @@ export class TimelineWatch {
       message,
       remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
     });
-    if (isNew && isLeader()) events.cluster('timeline.conflict', { peers: [{ id: node }], message });
+    if (isNew && state.isLeading) events.cluster('timeline.conflict', { peers: [{ id: node }], message });
   }
 
   #agrees(node: string): void {
-    if (this.#conflictHeardAtMs.delete(node)) this.#options.alarms.clear(`timeline-conflict.${node}`);
+    if (this.#conflictHeardAtMs.delete(node)) this.#context.alarms.clear(`timeline-conflict.${node}`);
   }
 
   #forgetSilent(): void {
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     for (const [node, heardAtMs] of this.#conflictHeardAtMs)
       if (now - heardAtMs > conflictForgottenMs) this.#agrees(node);
   }

@@ -5,17 +5,7 @@
  */
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import type { Clock } from '../../member/clock.js';
-import type { Alarms } from '../publish/alarms.js';
-
-export interface VersionWatchOptions {
-  readonly clock: Clock;
-  readonly nodeId: string;
-  readonly alarms: Alarms;
-  /** Protocol versions of this controller. */
-  readonly protocol: VersionRange;
-  readonly clusterId: () => string | null;
-}
+import type { Context } from '../context/index.js';
 
 /** Bound on members remembered as incompatible. */
 const rememberedMax = 128;
@@ -23,16 +13,17 @@ const rememberedMax = 128;
 const forgottenMs = 60_000;
 
 export class VersionWatch {
-  readonly #options: VersionWatchOptions;
+  readonly #context: Context;
   readonly #refusedAtMs = new Map<string, number>();
 
-  constructor(options: VersionWatchOptions) {
-    this.#options = options;
+  constructor(context: Context) {
+    this.#context = context;
+    context.signals.on('otherVersion', (from, theirs) => this.refused(from, theirs));
   }
 
   /** A message of `node`, a member of this cluster, was dropped because there is no common protocol version. */
   refused(node: string, theirs: VersionRange): void {
-    const { alarms, clock, protocol: ours, nodeId } = this.#options;
+    const { alarms, clock, protocol: ours, nodeId } = this.#context;
     this.#refusedAtMs.delete(node);
     this.#refusedAtMs.set(node, clock.monotonicMs());
     if (this.#refusedAtMs.size > rememberedMax) this.#understood(this.#refusedAtMs.keys().next().value ?? '');
@@ -48,18 +39,18 @@ export class VersionWatch {
   /** Takes every status that is heard, including this controller's own. */
   heard({ node, clusterId, protocol, state }: NodeStatus): void {
     this.#forgetSilent();
-    if (node === this.#options.nodeId) return;
-    const isOurs = clusterId !== null && clusterId === this.#options.clusterId() && state === 'member';
-    if (isOurs && agreeVersion(this.#options.protocol, protocol) === null) this.refused(node, protocol);
+    if (node === this.#context.nodeId) return;
+    const isOurs = clusterId !== null && clusterId === this.#context.state.clusterId() && state === 'member';
+    if (isOurs && agreeVersion(this.#context.protocol, protocol) === null) this.refused(node, protocol);
     else this.#understood(node);
   }
 
   #understood(node: string): void {
-    if (this.#refusedAtMs.delete(node)) this.#options.alarms.clear(`unsupported-version.${node}`);
+    if (this.#refusedAtMs.delete(node)) this.#context.alarms.clear(`unsupported-version.${node}`);
   }
 
   #forgetSilent(): void {
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     for (const [node, atMs] of this.#refusedAtMs) if (now - atMs > forgottenMs) this.#understood(node);
   }
 }

@@ -17,17 +17,17 @@ import { otherLogOf } from '../../../node/member/transport/other-log.js';
 import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import type { Message, NodeId, Role, Term } from '../../../node/raft/types.js';
 import type { OperationService } from '../../../node/server/operations/index.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
 import { LostPast } from '../../../node/server/watch/lost-past.js';
 import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log/lost-past.js';
 import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
+import { fakeContext } from '../../support/context.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { addOlderNames, type Build, carried, olderBuild, thisBuild } from './builds.js';
 import { directoryOf, type Watched } from './checker.js';
 import { PowerLoss, SimulatedDisk, SimulatedStorage } from './disk.js';
 import type { Log } from './logs.js';
 import { clusterId, clusterName } from './names.js';
-import { Office, silentLog } from './office.js';
+import { Office } from './office.js';
 import { operationServiceOf } from './operations.js';
 import type { World } from './world.js';
 
@@ -283,15 +283,15 @@ export class SimulatedController {
       },
       every: (intervalMs, call) => this.#tick(number, intervalMs, call),
     };
-    const lostPast = new LostPast({
-      nodeId: this.id,
-      dataDirectory: '',
-      storage,
-      clock,
-      log: silentLog,
-      alarms: new Alarms(clock, () => undefined),
-      events: { cluster: (eventType: string) => world.cover(`event: ${eventType}`) },
-    });
+    const lostPast = new LostPast(
+      fakeContext({
+        nodeId: this.id,
+        dataDirectory: '',
+        storage,
+        clock,
+        events: { cluster: (eventType) => world.cover(`event: ${eventType}`) },
+      }),
+    );
     const office = world.hasStatuses ? new Office(world, this, { storage, transport, clock }) : undefined;
     this.#process = {
       number,
@@ -382,14 +382,7 @@ export class SimulatedController {
     this.incarnation = { number, member, watched, receive: undefined, operations: undefined };
     if (world.hasOperations && process.office !== undefined) {
       this.#watchChanges(member, watched);
-      const { server, office } = process;
-      this.incarnation.operations = operationServiceOf(world, this, member, {
-        storage,
-        transport,
-        clock,
-        server,
-        office,
-      });
+      this.incarnation.operations = operationServiceOf(member, process.server, process.office);
     }
     this.standing = 'running';
     this.log.checker.started(this.disk, watched);

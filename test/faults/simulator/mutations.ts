@@ -711,7 +711,7 @@ export const mutations: readonly Mutation[] = [
     name: 'left behind by an older log',
     file: 'node/server/watch/timelines.js',
     find: "case 'older':",
-    replace: "case 'older': this.#options.onLeftBehind(from, theirs); return; case 'oldest':",
+    replace: "case 'older': this.#context.signals.emit('leftBehind', from, theirs); return; case 'oldest':",
     why: 'Whoever has gone on alone gives up when somebody from before comes back.',
     profile: 'recoveries',
   },

@@ -6,17 +6,18 @@
 
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState, NodeStatus } from '../../../messaging/schemas/status.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
 import type { Clock } from '../../../node/member/clock.js';
 import type { Transport } from '../../../node/member/transport/index.js';
 import type { OtherLog } from '../../../node/member/transport/other-log.js';
 import type { NodeId } from '../../../node/raft/index.js';
+import type { Context } from '../../../node/server/context/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import { Holdings } from '../../../node/server/publish/log-extent.js';
 import { buildStatus } from '../../../node/server/publish/status.js';
 import { Recovery } from '../../../node/server/start/recovery.js';
+import { Holdings } from '../../../node/server/watch/log-extent.js';
 import { StatusBoard } from '../../../node/server/watch/status-board.js';
 import { TimelineWatch } from '../../../node/server/watch/timelines.js';
+import { fakeContext, type Given } from '../../support/context.js';
 import type { SimulatedController } from './controller.js';
 import type { SimulatedStorage } from './disk.js';
 import { clusterName } from './names.js';
@@ -28,13 +29,25 @@ const changeDelayMs = 5;
 /** So long are the others listened to before one is judged to be a survivor. */
 const listenMs = 40;
 
-export const silentLog = { info: ignore, warn: ignore, error: ignore };
-function ignore(): void {}
-
 export interface OfficeSurroundings {
   readonly storage: SimulatedStorage;
   readonly transport: Transport;
   readonly clock: Clock;
+}
+
+function stateOf(controller: SimulatedController, storage: SimulatedStorage): Given<Context['state']> {
+  return {
+    clusterId: () => storage.raft.identity()?.clusterId ?? null,
+    logTimeline: () => controller.logTimeline,
+    timeline: () => storage.model.meta()?.position.timeline ?? null,
+    generation: () => controller.generation,
+    get isLeading() {
+      return controller.role === 'leader';
+    },
+    get isLeftBehind() {
+      return controller.isLeftBehind;
+    },
+  };
 }
 
 export class Office {
@@ -43,6 +56,7 @@ export class Office {
   readonly #watch: TimelineWatch;
   readonly #recovery: Recovery;
   readonly #startedAt: number;
+  readonly context: Context;
   readonly alarms: Alarms;
   readonly board: StatusBoard;
   readonly #holdings: Holdings;
@@ -55,56 +69,34 @@ export class Office {
     this.#surroundings = surroundings;
     this.#startedAt = clock.now();
     this.alarms = new Alarms(clock, () => this.changed());
-    const nodeId = controller.id;
-    // The simulation feeds the board, which never subscribes.
-    this.board = new StatusBoard({
-      clock,
-      nodeId,
-      subjects: subjectsOf(clusterName),
-      onMismatch: () => undefined,
-      onTwin: () => undefined,
-      connection: undefined as never,
-    });
-    this.#holdings = new Holdings({ storage, clock, board: this.board });
-    const events = { cluster: (eventType: string) => world.cover(`event: ${eventType}`) };
-    this.#watch = new TimelineWatch({
-      clock,
-      nodeId,
-      events,
-      alarms: this.alarms,
-      clusterId: () => storage.raft.identity()?.clusterId ?? null,
-      logTimeline: () => controller.logTimeline,
-      timeline: () => storage.model.meta()?.position.timeline ?? null,
-      isLeader: () => controller.role === 'leader',
-      onLeftBehind: (by, timeline) => controller.leaveBehind(by, timeline),
-      isLeftBehind: () => controller.isLeftBehind,
-      configuration: () => storage.model.meta()?.configuration,
-      tell: (to, toGeneration) =>
-        transport.send({
-          type: 'removed',
-          from: nodeId,
-          to,
-          term: 0,
-          index: 0,
-          generation: controller.generation,
-          toGeneration,
-        }),
-    });
-    this.#recovery = new Recovery({
-      nodeId,
+    const context = fakeContext({
+      cluster: clusterName,
+      nodeId: controller.id,
+      tickMs: world.plan.timing.tickMs,
       clock,
       storage,
       transport,
-      events,
-      cluster: clusterName,
-      log: silentLog,
-      collect: () => controller.collect(listenMs),
-      status: () => this.status(),
+      alarms: this.alarms,
+      events: { cluster: (eventType) => world.cover(`event: ${eventType}`) },
+      connection: { publish: () => undefined },
+      client: { collectStatus: async () => [...(await controller.collect(listenMs))] },
+      onFatal: (error) => controller.fatal(error),
+      state: stateOf(controller, storage),
+    });
+    this.context = context;
+    context.signals
+      .on('leftBehind', (by, timeline) => controller.leaveBehind(by, timeline))
+      .on('statusChanged', () => this.changed());
+    // The simulation feeds the board, which never subscribes.
+    this.board = new StatusBoard(context, { senders: { mismatch: () => undefined } });
+    this.#holdings = new Holdings(context, { board: this.board });
+    this.#watch = new TimelineWatch(context);
+    this.#recovery = new Recovery(context, {
+      report: this,
       pause: () => {
         controller.endMember('recovering');
         this.#publish();
       },
-      fatal: (error) => controller.fatal(error),
       newId: () => world.newTimelineId(),
       resume: (outcome) => {
         controller.beginMember(outcome === 'recovered');

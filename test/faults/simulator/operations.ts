@@ -4,59 +4,25 @@
  */
 
 import { toQuorateError } from '../../../messaging/errors.js';
-import { supportedVersions } from '../../../messaging/protocol.js';
 import { isAsked, type Operation, type WorkflowParameters } from '../../../messaging/schemas/operations.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
 import type { Member } from '../../../node/member/member.js';
 import type { SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import { isUnderWay, type ModelStore } from '../../../node/model/index.js';
 import { membersOf, type Term } from '../../../node/raft/index.js';
 import { OperationService } from '../../../node/server/operations/index.js';
-import type { WorkflowSources } from '../../../node/server/operations/sources.js';
-import type { SimulatedController } from './controller.js';
-import { clusterName } from './names.js';
-import type { Office, OfficeSurroundings } from './office.js';
-import { silentLog } from './office.js';
+import type { OperationParts } from '../../../node/server/operations/sources.js';
+import type { Given } from '../../support/context.js';
+import type { Office } from './office.js';
 import type { Action } from './plan.js';
 import type { World } from './world.js';
 
 type OperationAction = Extract<Action, { readonly type: 'operation' }>;
 
-export interface DeskSurroundings extends OfficeSurroundings {
-  readonly server: SnapshotServer;
-  readonly office: Office;
-}
-
 /** The service of one member. */
-export function operationServiceOf(
-  world: World,
-  { id }: SimulatedController,
-  replica: Member,
-  { storage, transport, clock, server, office }: DeskSurroundings,
-): OperationService {
-  const sources = {
-    nodeId: id,
-    cluster: clusterName,
-    replica,
-    storage,
-    transport,
-    clock,
-    log: silentLog,
-    snapshotServer: server,
-    board: office.board,
-    alarms: office.alarms,
-    protocol: supportedVersions,
-    connection: { publish: () => undefined },
-    subjects: subjectsOf(clusterName),
-    tickMs: world.plan.timing.tickMs,
-    events: { cluster: (eventType: string) => world.cover(`event: ${eventType}`) },
-    onChange: () => office.changed(),
-    routers: () => undefined,
-    // The workflows that need more than this (restores, migrations) are not started here.
-    mode: {},
-    restoreFiles: {},
-  };
-  return new OperationService(sources as unknown as WorkflowSources);
+export function operationServiceOf(replica: Member, snapshotServer: SnapshotServer, office: Office): OperationService {
+  // The workflows that need more than this (restores, migrations) are not started here.
+  const parts: Given<OperationParts> = { replica, snapshotServer, board: office.board, routers: () => undefined };
+  return new OperationService(office.context, parts as OperationParts);
 }
 
 const retryMs = 120;

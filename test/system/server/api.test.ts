@@ -7,7 +7,7 @@ import { subjectsOf } from '../../../messaging/subjects.js';
 import { systemClock } from '../../../node/member/clock.js';
 import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 
 const subjects = subjectsOf('test');
@@ -20,8 +20,7 @@ async function serverWith(handlers: Partial<ApiHandlers>) {
     openConnection({ servers: [nats.url], name: 'controller' }),
     openConnection({ servers: [nats.url], name: 'client' }),
   ]);
-  const silent = createLog({ clock: systemClock, write: () => undefined });
-  const server = new ApiServer({ connection, subjects, nodeId: 'n1', log: silent });
+  const server = new ApiServer(fakeContext({ connection, subjects, clock: systemClock }));
   server.start(handlers as ApiHandlers);
   return {
     server,

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,12 +14,13 @@ import {
 import { join } from 'node:path';
 import ava from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
-import { type BackupOptions, ScheduledBackups } from '../../../node/server/backups/schedule.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { ScheduledBackups } from '../../../node/server/backups/schedule.js';
+import type { Context } from '../../../node/server/context/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import { BackupFolder, type DirectoryStorage, openStorage } from '../../../node/storage/index.js';
+import { BackupFolder, type DirectoryStorage, openStorage, transferFolderName } from '../../../node/storage/index.js';
 import { begin, write } from '../../core/storage/storage-contract.js';
 import { VirtualClock } from '../../core/workflows/clock.js';
+import { fakeContext, type Given } from '../../support/context.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -66,7 +68,7 @@ interface Setting {
   readonly after: (ms: number, isSo: () => boolean, what: string) => Promise<void>;
 }
 
-async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDirectory('target')): Promise<Setting> {
+async function setting(change: Given<Context> = {}, folder = temporaryDirectory('target')): Promise<Setting> {
   const clock = new ScheduleClock();
   const storage = openStorage({
     directory: temporaryDirectory('data'),
@@ -78,20 +80,19 @@ async function setting(change: Partial<BackupOptions> = {}, folder = temporaryDi
   await begin(storage);
   write(storage, 10);
   const alarms = new Alarms(clock, () => undefined);
-  const backups = new ScheduledBackups({
-    schedule: { directory: folder, everyMs, keep: 3 },
+  const dataDirectory = temporaryDirectory('local');
+  mkdirSync(join(dataDirectory, transferFolderName));
+  const context = fakeContext({
     cluster: 'c',
-    nodeId: 'n1',
+    dataDirectory,
     clock,
     alarms,
-    log: createLog({ clock, level: 'error', fields: {}, write: () => undefined }),
-    meta: () => storage.model.meta(),
-    create: (path, origin, sequence) => storage.createSnapshot(path, origin, sequence),
-    folder: new BackupFolder(change.schedule?.directory ?? folder),
-    localPath: join(temporaryDirectory('local'), 'scheduled.snapshot'),
-    onChange: () => undefined,
+    storage,
+    state: { hasModel: true },
+    openBackupFolder: (directory) => new BackupFolder(directory),
     ...change,
   });
+  const backups = new ScheduledBackups(context, { directory: folder, everyMs, keep: 3 });
   return {
     clock,
     storage,
@@ -233,7 +234,10 @@ test('nothing is deleted before the new one was read back; a failure is an alarm
     if (job === 'verify' && broken) return Promise.reject(new QuorateError('snapshot-invalid', 'it is spoilt'));
     return folder.run(job, ...given);
   };
-  const made = await setting({ folder: { run, close: () => folder.close() } }, folder.directory);
+  const made = await setting(
+    { openBackupFolder: (directory) => ({ directory, run, close: () => folder.close() }) },
+    folder.directory,
+  );
   const { backups, storage, files, after, alarms } = made;
   await backups.start();
   for (let round = 0; round < 3; round++) {
@@ -263,9 +267,7 @@ test('nothing is deleted before the new one was read back; a failure is an alarm
 test('a folder that is gone or cannot be written is a failure with its reason, and mends by itself', async (t) => {
   const blocked = join(temporaryDirectory('blocked'), 'file');
   writeFileSync(blocked, '');
-  const { backups, storage, after, alarms } = await setting({
-    schedule: { directory: join(blocked, 'sub'), everyMs, keep: 3 },
-  });
+  const { backups, storage, after, alarms } = await setting({}, join(blocked, 'sub'));
   await backups.start();
   await after(2_000, () => backups.status().failure !== null, 'the failure');
   t.is(backups.status().last, null);
@@ -317,7 +319,8 @@ test('a call in the folder that never returns is ended, and the folder works aga
 });
 
 test('one that hangs is overdue after two intervals', async (t) => {
-  const { backups, storage, clock, alarms } = await setting({ create: () => new Promise(() => undefined) });
+  const { backups, storage, clock, alarms } = await setting();
+  storage.createSnapshot = () => new Promise(() => undefined);
   await backups.start();
   await clock.virtual.pass(everyMs);
   t.deepEqual(codes(alarms), []);
@@ -348,7 +351,7 @@ test('after a restart it goes on where the last life stopped', async (t) => {
 });
 
 test('a controller without a model has nothing to back up, and nothing is overdue', async (t) => {
-  const { backups, storage, clock, alarms, files } = await setting({ meta: () => undefined });
+  const { backups, storage, clock, alarms, files } = await setting({ state: { hasModel: false } });
   await backups.start();
   for (let hour = 0; hour < 5; hour++) await clock.virtual.pass(everyMs);
   t.deepEqual(files(), []);

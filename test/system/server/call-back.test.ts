@@ -4,10 +4,10 @@ import test from 'ava';
 import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { LeaderDuties, type LeaderDutiesOptions } from '../../../node/server/leader/duties.js';
-import { createLog } from '../../../node/server/log/index.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
+import { LeaderDuties, type LeaderDutiesParts } from '../../../node/server/leader/duties.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { fakeContext, type Given } from '../../support/context.js';
 
 async function alarmsAfter(failure: ErrorCode): Promise<readonly string[]> {
   const looks: (() => void)[] = [];
@@ -17,25 +17,24 @@ async function alarmsAfter(failure: ErrorCode): Promise<readonly string[]> {
     return () => undefined;
   };
   const clock = { ...systemClock, after: never, every };
-  const alarms = new Alarms(clock, () => undefined);
   const blank = { ...nodeStatus('b', 'blank', null), clusterId: null };
-  const meta = { clusterId: 'c', configuration: initialConfiguration(['a', 'b']), lastChangeIndex: 0 };
-  const duties = new LeaderDuties({
+  const meta = { ...metaAt(0), configuration: initialConfiguration(['a', 'b']) };
+  const context = fakeContext({
     nodeId: 'a',
     clock,
-    alarms,
-    log: createLog({ clock, write: () => undefined }),
-    replica: { status: () => null, propose: () => undefined },
     storage: { raft: { notes: () => ({}) }, model: { meta: () => meta, record: () => undefined, records: () => [] } },
-    board: { all: () => [{ status: blank, heardAtMs: 0 }], get: () => undefined, onStatus: never },
     events: { listen: never, publishedIndex: 0 },
-    protocol: { min: 1, max: 1 },
-    callBack: () => Promise.reject(new QuorateError(failure)),
-  } as unknown as LeaderDutiesOptions);
+    transport: { request: () => Promise.reject(new QuorateError(failure)) },
+  });
+  const parts: Given<LeaderDutiesParts> = {
+    replica: { status: () => null, propose: () => undefined },
+    board: { all: () => [{ status: blank, heardAtMs: 0, strays: 0, strayAtMs: 0 }], onStatus: never },
+  };
+  const duties = new LeaderDuties(context, parts as LeaderDutiesParts);
   duties.start();
   looks[0]?.();
   await nextTurn();
-  return alarms.list().map(({ code }) => code);
+  return context.alarms.list().map(({ code }) => code);
 }
 
 test('only a member that does not know the request raises lost-log; a timeout does not', async (t) => {

@@ -13,6 +13,7 @@ import type { Leadership, Message } from '../../../node/raft/index.js';
 import { aloneAfterMs, CatchUp } from '../../../node/server/replica/catch-up.js';
 import { createRouterService, endpointsOf, readerOf } from '../../../node/server/routers/index.js';
 import { leaderOf, propose, startMember, type TestMember } from '../../core/cluster/members.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 
@@ -22,13 +23,12 @@ function controller() {
   let leadership: Leadership = { role: 'follower', term: 1 } as Leadership;
   let nowMs = 0;
   let changes = 0;
-  const catchUp = new CatchUp({
-    replica: () => ({ leadership: () => leadership, read: (callback) => void reads.push(callback) }),
-    clock: { monotonicMs: () => nowMs },
-    onChange: () => {
-      changes += 1;
-    },
+  const context = fakeContext({ clock: clockAt(() => nowMs) });
+  context.signals.on('caughtUp', () => {
+    changes += 1;
   });
+  const current = { leadership: () => leadership, read: (callback: ReadCallback) => void reads.push(callback) };
+  const catchUp = new CatchUp(context, { replica: { current } });
   return {
     catchUp,
     reads,
@@ -157,11 +157,9 @@ test('a new leader that does not know yet what is committed tells routers of no 
   connection.subscribe(subjects.endpoints(), {
     callback: (_error, message) => void heard.push(endpointListSchema.parse(parseJson(message)) as EndpointList),
   });
-  const catchUp = new CatchUp({
-    replica: () => a.member,
-    clock: { monotonicMs: () => performance.now() },
-    onChange: () => service.refresh(),
-  });
+  const context = fakeContext({ clock: clockAt(() => performance.now()) });
+  context.signals.on('caughtUp', () => service.refresh());
+  const catchUp = new CatchUp(context, { replica: { current: a.member } });
   const service = createRouterService({
     connection,
     subjects,

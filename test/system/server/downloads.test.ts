@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import test from 'ava';
 import { downloadIdleMsMax, SnapshotDownloads } from '../../../node/server/backups/downloads.js';
 import type { SnapshotFile } from '../../../node/storage/index.js';
+import { fakeContext } from '../../support/context.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 test('a download is deleted after a minute without a read, and each read gives it another minute', async (t) => {
@@ -14,24 +15,26 @@ test('a download is deleted after a minute without a read, and each read gives i
     nowMs += ms;
     for (const [call, atMs] of timers) if (atMs <= nowMs && timers.delete(call)) call();
   };
-  const downloads = new SnapshotDownloads({
-    dataDirectory: temporaryDirectory('downloads'),
-    clock: {
-      after(delayMs, call) {
-        timers.set(call, nowMs + delayMs);
-        return () => timers.delete(call);
+  const downloads = new SnapshotDownloads(
+    fakeContext({
+      dataDirectory: temporaryDirectory('downloads'),
+      clock: {
+        after(delayMs, call) {
+          timers.set(call, nowMs + delayMs);
+          return () => timers.delete(call);
+        },
       },
-    },
-    storage: {
-      async createSnapshot(path = '') {
-        mkdirSync(dirname(path));
-        writeFileSync(path, 'abc');
-        written = path;
-        return { path, sizeBytes: 3, sha256: '', manifest: { meta: {} } } as SnapshotFile;
+      storage: {
+        async createSnapshot(path = '') {
+          mkdirSync(dirname(path));
+          writeFileSync(path, 'abc');
+          written = path;
+          return { path, sizeBytes: 3, sha256: '', manifest: { meta: {} } } as SnapshotFile;
+        },
+        readSnapshotChunk: () => Buffer.from('a'),
       },
-      readSnapshotChunk: () => Buffer.from('a'),
-    },
-  });
+    }),
+  );
   const { id } = await downloads.open('a-request');
   pass(downloadIdleMsMax - 1);
   downloads.read({ id, offset: 0 });

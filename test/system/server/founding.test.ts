@@ -5,15 +5,18 @@
 import test from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
 import type { Clock } from '../../../node/member/clock.js';
-import { answerPeer, type PeerSources } from '../../../node/server/api/peers.js';
+import type { ModelMeta } from '../../../node/model/index.js';
+import { answerPeer, type PeerParts } from '../../../node/server/api/peers.js';
 import { isLate } from '../../../node/server/leader/late-joins.js';
-import { type ClusterPlan, Founding, foundersAmong } from '../../../node/server/start/bootstrap-expect.js';
+import { Founding, foundersAmong } from '../../../node/server/start/bootstrap-expect.js';
+import type { ClusterPlan } from '../../../node/server/start/cluster-plan.js';
 import { EarlierCluster } from '../../../node/server/start/earlier-cluster.js';
 import type { HeardStatus } from '../../../node/server/watch/status-board.js';
-import type { Notes } from '../../../node/storage/index.js';
+import type { Notes, Storage } from '../../../node/storage/index.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { fakeContext, type Given } from '../../support/context.js';
 import { type Random, seededRandom } from '../../support/random.js';
 
 const worlds = 300;
@@ -30,6 +33,23 @@ class Machine {
   founding: Founding | undefined;
   onStatus: ((status: NodeStatus) => void) | undefined;
   constructor(readonly id: string) {}
+
+  storage(): Given<Storage> {
+    const meta = (): ModelMeta | undefined => {
+      if (this.plan === undefined) return undefined;
+      const { clusterId, timeline } = this.plan;
+      return { ...metaAt(1), clusterId, position: { timeline, indexType: 'raft', index: 1 }, journalStart: 1 };
+    };
+    const records = () => (this.plan?.members ?? []).map((value) => ({ key: value.id, value }));
+    return {
+      raft: {
+        notes: () => this.notes,
+        note: (changes) => void Object.assign(this.notes, changes),
+        lastIndex: () => this.lastIndex,
+      },
+      model: { meta, records: records as Storage['model']['records'] },
+    };
+  }
 
   status(): NodeStatus {
     const { plan, lastIndex, leader } = this;
@@ -115,34 +135,19 @@ class World {
     machine.heard = new Map();
     machine.startedAt = this.now;
     const others = (): readonly Machine[] => this.machines.filter(({ id, founding }) => id !== machine.id && founding);
-    const notes = {
-      notes: () => machine.notes,
-      note: (changes: Notes) => Object.assign(machine.notes, changes),
-    };
-    const earlier = new EarlierCluster({
-      cluster: 'test',
+    const context = fakeContext({
       nodeId: machine.id,
-      connection: { subscribe: () => ({ unsubscribe: () => undefined }) } as unknown as NatsConnection,
-      subjects: subjectsOf('test'),
-      clock: this.clock(),
-      notes,
-      alarms: { raise: () => undefined, clear: () => undefined },
-      onStatus: (listener) => {
-        machine.onStatus = listener;
-        return () => {
-          machine.onStatus = undefined;
-        };
-      },
-      backups: async () => [],
+      config: { bootstrapExpect: 3 },
       routerHeartbeatMs: 1_000,
-    });
-    const founding: Founding = new Founding({
-      notes,
-      earlier,
-      nodeId: machine.id,
-      expected: 3,
       clock: this.clock(),
-      log: { info: () => undefined },
+      connection: { subscribe: () => ({ unsubscribe: () => undefined }) } as unknown as NatsConnection,
+      storage: machine.storage(),
+      client: {
+        collectStatus: async () =>
+          others().flatMap((other) =>
+            this.reaches(machine.id, other.id) && this.reaches(other.id, machine.id) ? [other.status()] : [],
+          ),
+      },
       transport: {
         request: (to, verb, body) =>
           new Promise((resolve, reject) => {
@@ -152,7 +157,7 @@ class World {
             if (isLost) return void this.at(2_000, () => reject(new Error('timeout')));
             this.at(this.random.between(1, 300), () => {
               if (target?.founding !== life) return void this.at(2_000, () => reject(new Error('timeout')));
-              const sources = { founding: life, candidate: { membership: () => ({}) } } as PeerSources;
+              const sources = { founding: life, candidate: { membership: () => ({}) } } as PeerParts;
               const isAnswerLost = !this.reaches(to, machine.id);
               answerPeer(sources, machine.id, verb, body).then(
                 (answer) =>
@@ -164,21 +169,28 @@ class World {
             });
           }),
       },
+    });
+    const board = {
+      all: () => [...machine.heard.values()],
+      onStatus: (listener: (status: NodeStatus) => void) => {
+        machine.onStatus = listener;
+        return () => {
+          machine.onStatus = undefined;
+        };
+      },
+    };
+    const founding: Founding = new Founding(context, {
+      board,
+      earlier: new EarlierCluster(context, { board }),
       // The majority keeps founders apart; the seat is for those that begin alone.
       seat: { take: () => undefined, hold: async () => undefined, release: () => undefined },
-      heard: () => [...machine.heard.values()],
-      collect: async () =>
-        others().flatMap((other) =>
-          this.reaches(machine.id, other.id) && this.reaches(other.id, machine.id) ? [other.status()] : [],
-        ),
-      status: () => machine.status(),
-      unusedPlan: () => (machine.lastIndex === 1 ? machine.plan : undefined),
+      report: machine,
+      replica: { member: undefined },
       adopt: async (plan) => {
         if (machine.founding !== founding) throw new Error('this process has ended');
         if (machine.plan !== undefined) throw new Error('it has a plan');
         machine.plan = plan;
       },
-      campaign: () => undefined,
     });
     machine.founding = founding;
     founding.start();

@@ -2,6 +2,7 @@ import test from 'ava';
 import type { Clock } from '../../../node/member/clock.js';
 import type { Role } from '../../../node/raft/index.js';
 import { LeadershipNews, leaderlessAfterMs } from '../../../node/server/leader/leadership-events.js';
+import { fakeContext } from '../../support/context.js';
 
 /** One member's news, and a clock that is moved by hand. */
 function member() {
@@ -21,7 +22,7 @@ function member() {
     every: () => () => undefined,
   };
   const events = { cluster: (type: string) => void told.push(type), publishedIndex: 0 };
-  const news = new LeadershipNews({ nodeId: 'n1', clock, events });
+  const news = new LeadershipNews(fakeContext({ clock, events }));
   return {
     becomes: (role: Role, term: number, leader?: string) => news.changed({ role, term, leader }),
     pass: (durationMs: number) => {

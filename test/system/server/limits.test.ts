@@ -9,6 +9,7 @@ import { ApiServer } from '../../../node/server/api/index.js';
 import { SenderLimits } from '../../../node/server/limits/senders.js';
 import { TurnQueue, type TurnQueueOptions } from '../../../node/server/limits/turn-queue.js';
 import { createLog } from '../../../node/server/log/index.js';
+import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually, patiently } from '../../support/wait.js';
 
@@ -177,15 +178,8 @@ async function serverWith(requestsPerSecondMax: number) {
     'operation.list': () => ({ operations: [] }),
     'model.delete': () => ({}),
   } as unknown as ApiHandlers;
-  const server = new ApiServer({
-    connection,
-    subjects,
-    nodeId: 'n1',
-    log,
-    requestsPerSecondMax,
-    // Time stands still, so the allowance is not refilled.
-    now: () => 0,
-  });
+  // Time stands still, so the allowance is not refilled.
+  const server = new ApiServer(fakeContext({ connection, subjects, log, config: { requestsPerSecondMax } }));
   server.start(handlers);
   await connection.flush();
   const ask = async (from: string): Promise<ApiResponse> => {

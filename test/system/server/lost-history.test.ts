@@ -4,10 +4,12 @@ import type { Position } from '../../../messaging/index.js';
 import { decodeCommand, type ModelMeta } from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { DivergedRouters } from '../../../node/server/leader/diverged-routers.js';
-import { LostHistory, witnessesOfLoss } from '../../../node/server/leader/lost-history.js';
+import { LostHistory, type LostHistoryParts, witnessesOfLoss } from '../../../node/server/leader/lost-history.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import type { RouterModelReader, RouterService } from '../../../node/server/routers/index.js';
+import type { RouterService } from '../../../node/server/routers/index.js';
 import { epochStepMax, type Holding, isBeyond, objectionOf } from '../../../node/server/routers/objections.js';
+import { nodeStatus } from '../../core/workflows/world.js';
+import { fakeContext, type Given } from '../../support/context.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 
 const hourMs = 3_600_000;
@@ -63,18 +65,23 @@ class Cluster {
       positions: () => [],
       objections: () => this.holdings.flatMap((each) => objectionOf(each, own, this.position) ?? []),
     } satisfies Partial<RouterService>;
-    const history = new LostHistory({
+    const context = fakeContext({
       clock: this.#clock,
-      log: { warn: () => undefined },
       alarms: this.#alarms,
-      events: { cluster: () => undefined },
-      model: this.model,
-      reader: { position: () => this.position } as RouterModelReader,
+      storage: { model: this.model },
+      state: { timeline: () => this.position.timeline },
+    });
+    const statusOf = (node: string) => ({
+      ...nodeStatus(node, 'member', null),
+      position: this.position,
+      copied: this.copies.includes(node),
+    });
+    const parts: Given<LostHistoryParts> = {
       routers: () => routers as unknown as RouterService,
-      isCopy: (node) => this.copies.includes(node),
-      barrier: async () => undefined,
+      board: { get: (node) => ({ status: statusOf(node), heardAtMs: 0, strays: 0, strayAtMs: 0 }) },
       mustWait: () => this.mustWait,
       replica: {
+        read: (done) => done(null),
         propose: (data, done) => {
           const command = decodeCommand(data);
           if (command.type !== 'timeline.continue') throw new Error(`${command.type} erases the journal`);
@@ -84,7 +91,8 @@ class Cluster {
           done({ ok: true, entry: { index: 10, term: 1, outcome: { type: 'timeline', index: 10, timeline } } });
         },
       },
-    });
+    };
+    const history = new LostHistory(context, parts as LostHistoryParts);
     history.start();
     this.now += 10_000;
     await history.look();
@@ -162,7 +170,7 @@ test('a router that differs is told to reload once a minute, and is named if tha
   const told: string[] = [];
   const alarms = new Alarms({ now: () => 0, monotonicMs: () => 0, after: never, every: never }, () => undefined);
   const routers = () => ({ reload: (id: string) => void told.push(id) });
-  const diverged = new DivergedRouters({ log: { warn: () => undefined }, alarms, routers });
+  const diverged = new DivergedRouters(fakeContext({ alarms }), { routers });
   const messages = () => alarms.list().map(({ message }) => message);
   t.true(diverged.reload(['old', 'new'], 0));
   diverged.reload(['old', 'new'], 500);

@@ -6,31 +6,18 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { writeWhenRoom } from '../../../node/member/disk/full-disk.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
 import { LostPast } from '../../../node/server/watch/lost-past.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
+import { fakeContext } from '../../support/context.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isReadable = true): string {
-  const clock = { now: () => 0, monotonicMs: () => 0, after: () => () => undefined, every: () => () => undefined };
-  const alarms = new Alarms(clock, () => undefined);
   const meta = metaAt(5);
-  const lostPast = new LostPast({
-    nodeId: 'n1',
+  const context = fakeContext({
     dataDirectory: '/var/my data',
-    clock,
-    alarms,
-    log: { info: () => undefined, warn: () => undefined, error: () => undefined },
-    events: { cluster: () => undefined },
     storage: {
-      raft: {
-        lastIndex: () => 5,
-        markRemoved: () => undefined,
-        markDamaged: () => undefined,
-        notes: () => ({}),
-        note: () => undefined,
-      },
+      raft: { markDamaged: () => undefined },
       model: {
         meta: () => {
           if (!isReadable) throw new QuorateError('damaged');
@@ -39,8 +26,8 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
       },
     },
   });
-  lostPast.outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
-  return alarms.list()[0]?.remedy ?? '';
+  new LostPast(context).outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
+  return context.alarms.list()[0]?.remedy ?? '';
 }
 
 test('one of several voters is replaced', (t) => {

@@ -2,13 +2,16 @@
 import test from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { type Clock, systemClock } from '../../../node/member/clock.js';
+import { initialConfiguration } from '../../../node/raft/index.js';
+import type { Context } from '../../../node/server/context/index.js';
 import { hasDiverged } from '../../../node/server/leader/diverged-log.js';
-import { ModelWatch, type ModelWatchOptions } from '../../../node/server/leader/model-comparison.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { ModelWatch } from '../../../node/server/leader/model-comparison.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import type { Notes } from '../../../node/storage/index.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
 import { VirtualClock } from '../../core/workflows/clock.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { fakeContext, type Given } from '../../support/context.js';
 
 const members = ['n1', 'n2', 'n3'];
 
@@ -31,15 +34,12 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   const clock = { ...systemClock, after, monotonicMs: () => time.now() };
   const alarms = new Alarms(clock, () => undefined);
   const seen = { comparisons: 0 };
-  const watch = new ModelWatch({
-    clock,
-    alarms,
-    nodeId: 'n1',
-    everyMs: 600_000,
-    members: () => members,
-    log: createLog({ clock, write: () => undefined }),
-    events: { cluster: () => undefined } as unknown as ModelWatchOptions['events'],
-    notes: { notes: () => notes, note: (changes) => Object.assign(notes, changes) },
+  const meta = { ...metaAt(5), configuration: initialConfiguration(members) };
+  const storage: Given<Context['storage']> = {
+    raft: { notes: () => notes, note: (changes) => void Object.assign(notes, changes) },
+    model: { meta: () => meta },
+  };
+  const watch = new ModelWatch(fakeContext({ clock, alarms, storage }), {
     compare: async () => {
       seen.comparisons++;
       const groups = Map.groupBy(Object.keys(hashes), (node) => hashes[node] ?? '');

@@ -1,14 +1,16 @@
 /** A controller promises the recovery to one survivor at a time. */
 import test from 'ava';
-import { Recovery, type RecoveryOptions } from '../../../node/server/start/recovery.js';
+import { Recovery } from '../../../node/server/start/recovery.js';
+import { nodeStatus } from '../../core/workflows/world.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
 test('a second survivor is refused, and is told when the promise to the first one ends', (t) => {
   let nowMs = 0;
-  const recovery = new Recovery({
-    nodeId: 'n3',
-    clock: { monotonicMs: () => nowMs },
-    status: () => ({ raft: null }),
-  } as RecoveryOptions);
+  const recovery = new Recovery(fakeContext({ nodeId: 'n3', clock: clockAt(() => nowMs) }), {
+    report: { status: () => nodeStatus('n3', 'member', null) },
+    pause: () => undefined,
+    resume: () => undefined,
+  });
   recovery.promise('n5');
   nowMs = 30_000;
   t.throws(() => recovery.promise('n4'), {

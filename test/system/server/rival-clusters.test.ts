@@ -1,9 +1,9 @@
 /** Only one of two clusters with the same name answers, and both choose the same one. */
 import test from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
 import { outranks, RivalClusters, type Standing, standingOf } from '../../../node/server/watch/rival-clusters.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
 interface Said {
   readonly clusterId?: string;
@@ -31,12 +31,12 @@ function says(
 function watching() {
   let now = 0;
   let changes = 0;
-  const clock = { now: () => now, monotonicMs: () => now, after: () => () => undefined, every: () => () => undefined };
-  const alarms = new Alarms(clock, () => undefined);
-  const onChange = (): void => {
+  const context = fakeContext({ clock: clockAt(() => now), dataDirectory: '/data' });
+  const { alarms, signals } = context;
+  signals.on('rivalsChanged', () => {
     changes += 1;
-  };
-  const rivals = new RivalClusters({ clock, nodeId: 'n1', alarms, dataDirectory: '/data', onChange });
+  });
+  const rivals = new RivalClusters(context);
   return {
     rivals,
     /** Each second the status of this controller, and what else is heard. */

@@ -1,9 +1,9 @@
 /** Only one controller begins a cluster of its own, however slow the others are. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
 import { Seat } from '../../../node/server/start/bootstrap-lock.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 
 /** Time passes at once: no test waits for anybody's patience. */
@@ -26,13 +26,9 @@ test('the seat of the leader belongs to one controller', async (t) => {
   };
   const seatOf = async (nodeId: string) => {
     const connection = await connect(nodeId);
-    const seat = new Seat({
-      connection,
-      subjects: subjectsOf('c'),
-      nodeId,
-      clock: hurriedClock(),
-      status: () => ({ ...nodeStatus(nodeId, 'starting', null), clusterId: null }),
-    });
+    const context = fakeContext({ cluster: 'c', nodeId, clock: hurriedClock(), connections: { control: connection } });
+    const status = () => ({ ...nodeStatus(nodeId, 'starting', null), clusterId: null });
+    const seat = new Seat(context, { report: { status } });
     seat.take();
     await connection.flush();
     return seat;

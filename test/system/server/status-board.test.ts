@@ -1,25 +1,23 @@
 /** The status board keeps the newest life of each controller, and notices two processes under one id. */
 import test from 'ava';
-import type { NodeStatus } from '../../../messaging/index.js';
-import { subjectsOf } from '../../../messaging/subjects.js';
+import { initialConfiguration } from '../../../node/raft/index.js';
 import { StatusBoard } from '../../../node/server/watch/status-board.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
-function board(now = () => 0, isReplaced?: (status: NodeStatus) => boolean) {
-  const given = {
-    connection: undefined as never,
-    subjects: subjectsOf('test'),
-    nodeId: 'a',
-    onMismatch: () => undefined,
-    onTwin: () => undefined,
-    isReplaced,
-  };
-  return new StatusBoard({ ...given, clock: { monotonicMs: now } as never });
+/** `generations`: of the ids that were joined again. */
+function board(now = () => 0, generations: { id: string; generation: number }[] = []) {
+  const configuration = { ...initialConfiguration(['a', 'x']), generations };
+  const meta = { ...metaAt(5), clusterId: 'cluster-one', configuration };
+  const storage = { model: { meta: () => meta } };
+  const context = fakeContext({ nodeId: 'a', clock: clockAt(now), state: { hasModel: true }, storage });
+  return new StatusBoard(context, { senders: { mismatch: () => undefined } });
 }
 
 /** `life`: how often its directory was opened, and when the process began. */
 function says(life: { readonly incarnation: number; readonly startedAt: number }, sequence: number) {
-  return { ...nodeStatus('x', 'blank', null), ...life, sequence };
+  return { ...nodeStatus('x', 'blank', null), clusterId: 'cluster-one', ...life, sequence };
 }
 const strays = (heard: StatusBoard) => heard.get('x')?.strays ?? 0;
 
@@ -72,7 +70,7 @@ for (const [title, one, other] of [
 }
 
 test('an old directory of an id that was joined again is heard, and does not stand in for the new member', (t) => {
-  const heard = board(undefined, ({ generation }) => generation === undefined);
+  const heard = board(undefined, [{ id: 'x', generation: 1 }]);
   const told: (number | undefined)[] = [];
   heard.onStatus(({ generation }) => told.push(generation));
   heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });

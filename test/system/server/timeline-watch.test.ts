@@ -2,9 +2,10 @@
 import test from 'ava';
 import type { NodeStatus, Timeline } from '../../../messaging/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
 import { TimelineWatch } from '../../../node/server/watch/timelines.js';
+import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
 const one: Timeline = { id: 'one', epoch: 2 };
 
@@ -21,26 +22,28 @@ function watching(
   change: { logTimeline?: Timeline | null; timeline?: Timeline; leads?: boolean; isLeftBehind?: boolean } = {},
 ): Seen {
   let now = 0;
-  const clock = { now: () => now, monotonicMs: () => now, after: () => () => undefined, every: () => () => undefined };
-  const alarms = new Alarms(clock, () => undefined);
   const leftBehind: [string, Timeline][] = [];
   const told: string[] = [];
   const events: string[] = [];
   const logTimeline = change.logTimeline === undefined ? one : change.logTimeline;
-  const watch = new TimelineWatch({
-    clock,
-    nodeId: 'n1',
-    alarms,
-    events: { cluster: (type: string) => void events.push(type) },
-    clusterId: () => 'cluster-one',
-    logTimeline: () => logTimeline,
-    timeline: () => change.timeline ?? logTimeline,
-    isLeader: () => change.leads ?? true,
-    onLeftBehind: (by, timeline) => void leftBehind.push([by, timeline]),
-    isLeftBehind: () => change.isLeftBehind ?? false,
-    configuration: () => ({ ...initialConfiguration(['n1']), removed: ['gone'] }),
-    tell: (node) => void told.push(node),
+  const meta = { ...metaAt(5), configuration: { ...initialConfiguration(['n1']), removed: ['gone'] } };
+  const context = fakeContext({
+    clock: clockAt(() => now),
+    events: { cluster: (type) => void events.push(type) },
+    storage: { model: { meta: () => meta } },
+    transport: { send: ({ to }) => void told.push(to) },
+    state: {
+      clusterId: () => 'cluster-one',
+      logTimeline: () => logTimeline,
+      timeline: () => change.timeline ?? logTimeline,
+      generation: () => undefined,
+      isLeading: change.leads ?? true,
+      isLeftBehind: change.isLeftBehind ?? false,
+    },
   });
+  const { alarms, signals } = context;
+  signals.on('leftBehind', (by, timeline) => leftBehind.push([by, timeline]));
+  const watch = new TimelineWatch(context);
   const pass = (ms: number): void => {
     now += ms;
   };

@@ -1,14 +1,14 @@
 /** The alarm for members without a common protocol version, and its end. */
 import test from 'ava';
-import { Alarms } from '../../../node/server/publish/alarms.js';
 import { VersionWatch } from '../../../node/server/watch/versions.js';
 import { nodeStatus } from '../../core/workflows/world.js';
+import { clockAt, fakeContext } from '../../support/context.js';
 
 function watching(protocol: { readonly min: number; readonly max: number }) {
   let now = 0;
-  const clock = { now: () => now, monotonicMs: () => now, after: () => () => undefined, every: () => () => undefined };
-  const alarms = new Alarms(clock, () => undefined);
-  const watch = new VersionWatch({ clock, nodeId: 'n1', alarms, protocol, clusterId: () => 'cluster-one' });
+  const context = fakeContext({ clock: clockAt(() => now), protocol, state: { clusterId: () => 'cluster-one' } });
+  const { alarms } = context;
+  const watch = new VersionWatch(context);
   const says = (theirs: { readonly min: number; readonly max: number }, clusterId = 'cluster-one'): void =>
     watch.heard({ ...nodeStatus('n2', 'member', null), clusterId, protocol: theirs });
   return {

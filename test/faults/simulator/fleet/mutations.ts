@@ -5,14 +5,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'founding plan taken without a promise',
     file: 'node/server/start/bootstrap-expect.js',
-    find: 'notes.notes().promisedPlan === plan.clusterId && ',
+    find: 'storage.raft.notes().promisedPlan === plan.clusterId && ',
     replace: '',
     why: 'An emptied member and a late founder elect a leader that lacks all writes.',
   },
   {
     name: 'a cluster that was heard is forgotten',
     file: 'node/server/start/earlier-cluster.js',
-    find: 'if (clusterId === null || node === this.#options.nodeId)',
+    find: 'if (clusterId === null || node === this.#context.nodeId)',
     replace: 'if (true)',
     why: 'Spare machines form a second cluster while the first one restarts.',
   },
@@ -159,7 +159,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'a follower with other committed entries is not reported',
     file: 'node/server/leader/model-comparison.js',
-    find: 'if (this.#isAlarmed || !this.#options.members().includes(node))',
+    find: 'if (this.#isAlarmed || !this.#members().includes(node))',
     replace: 'if (true)',
     why: 'No alarm says that one member holds the only copy of acknowledged writes.',
   },

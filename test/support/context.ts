@@ -1,0 +1,38 @@
+/** A controller's context for tests of a single part, which give only the fields that the part uses. */
+import { supportedVersions } from '../../messaging/protocol.js';
+import { subjectsOf } from '../../messaging/subjects.js';
+import type { Clock } from '../../node/member/clock.js';
+import type { Context } from '../../node/server/context/index.js';
+import { Signals } from '../../node/server/context/signals.js';
+import { createLog } from '../../node/server/log/index.js';
+import { Alarms } from '../../node/server/publish/alarms.js';
+
+/** Any part of a value. Functions keep their whole type. */
+export type Given<T> = T extends (...args: never[]) => unknown ? T : { readonly [Key in keyof T]?: Given<T[Key]> };
+
+const ignore = (): void => undefined;
+
+/** A clock whose timers never fire. */
+export function clockAt(nowMs: () => number): Clock {
+  return { now: nowMs, monotonicMs: nowMs, after: () => ignore, every: () => ignore };
+}
+
+/** By default the controller is `n1` of the cluster `test`, time stands still, and log lines and events are dropped. */
+export function fakeContext(given: Given<Context> = {}): Context {
+  const { cluster = 'test' } = given;
+  const clock = (given.clock ?? clockAt(() => 0)) as Clock;
+  const defaults: Given<Context> = {
+    cluster,
+    nodeId: 'n1',
+    config: {},
+    state: {},
+    protocol: supportedVersions,
+    subjects: subjectsOf(cluster),
+    clock,
+    log: createLog({ clock: clockAt(() => 0), level: 'error', write: ignore }),
+    events: { cluster: ignore },
+    signals: new Signals(),
+    alarms: new Alarms(clock, ignore),
+  };
+  return { ...defaults, ...given } as Context;
+}
