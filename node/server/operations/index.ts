@@ -3,6 +3,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
+import type { AppliedEntry } from '../../member/replica.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
 import type { Context } from '../context/index.js';
@@ -18,6 +19,7 @@ export class OperationService {
   readonly #engine: OperationEngine;
   /** The last one that was told. */
   #refusal = { message: '', atMs: 0 };
+  #cancelResume: (() => void) | undefined;
 
   constructor(context: Context, parts: OperationParts) {
     this.#context = context;
@@ -78,9 +80,21 @@ export class OperationService {
 
   /** A new leader resumes the operation that the previous leader left. */
   setLeading(leading: boolean): void {
-    if (leading) this.#engine.resume();
-    else this.stop();
+    if (!leading) return this.stop();
+    this.#context.signals.off('applied', this.#applied).on('applied', this.#applied);
+    this.#engine.resume();
   }
+
+  /**
+   * An operation may also be recorded after this leader has looked for one: a former leader forwards its proposal, or a
+   * proposal is committed after its request has timed out. Nobody else would run that operation, and it would block all others.
+   */
+  readonly #applied = (entries: readonly AppliedEntry[]): void => {
+    if (this.#engine.running() !== null || !entries.some(({ outcome }) => outcome.type === 'operation')) return;
+    // Wait until a request that wrote the record here has published it.
+    this.#cancelResume?.();
+    this.#cancelResume = this.#context.clock.after(0, () => this.#engine.resume());
+  };
 
   /** @throws QuorateError `standalone` */
   #checkMode(parameters: WorkflowParameters): void {
@@ -90,6 +104,8 @@ export class OperationService {
   }
 
   stop(): void {
+    this.#context.signals.off('applied', this.#applied);
+    this.#cancelResume?.();
     void this.#engine.letGo();
   }
 }

@@ -68,6 +68,8 @@ export class OperationEngine {
     // A retry of the same request may have begun the operation while the facts were gathered.
     const begun = this.actions.operationRecord(by.id);
     if (begun !== undefined) return repeated(begun.operation, given);
+    // A former leader must not judge by its facts. The client asks the new leader.
+    if (!this.actions.leadership().leading) throw new QuorateError('not-leader');
     const plan = planFrom(given, facts);
     if (!plan.mayRun) throw checkFailed(plan);
     const { parameters, findings, before, after } = plan;

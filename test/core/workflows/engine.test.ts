@@ -270,6 +270,16 @@ test('a start that is retried while the first is not answered yet begins one ope
   t.is(world.store.records('operation').length, 1);
 });
 
+test('a leader that is deposed while it runs the checks records no operation', async (t) => {
+  const world = new World();
+  const started = world.controller('a').engine.start(joinVoter, { ...olga, id: 'operation-1' });
+  const refused = t.throwsAsync(started, { code: 'not-leader' });
+  world.leader = 'b';
+  await world.clock.pass(1_000);
+  await refused;
+  t.deepEqual(world.store.records('operation'), []);
+});
+
 test('of two operations that start at once, one is refused', async (t) => {
   const world = new World();
   const { engine } = world.controller('a');

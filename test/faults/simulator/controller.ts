@@ -340,7 +340,10 @@ export class SimulatedController {
         compaction: world.plan.compactions[this.place % world.plan.compactions.length],
         limits: world.plan.limits,
         listener: {
-          applied: (entries) => this.#applied(number, entries),
+          applied: (entries) => {
+            this.#applied(number, entries);
+            this.office?.context.signals.emit('applied', entries);
+          },
           leadership: ({ role }) => {
             this.office?.changed();
             if (this.incarnation?.number === number) this.incarnation.operations?.setLeading(role === 'leader');

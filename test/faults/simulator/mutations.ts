@@ -669,8 +669,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'operation not gone on with by the next leader',
     file: 'node/server/operations/index.js',
-    find: 'if (leading)',
-    replace: 'if (false)',
+    find: 'if (!leading)',
+    replace: 'if (true)',
     why: 'What an operation began stays half done when its leader is lost.',
     profile: 'operations',
   },
