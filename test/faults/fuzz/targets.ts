@@ -29,6 +29,8 @@ const peerVerbs: readonly PeerVerb[] = [
   'restore.ask',
   'restore.discard',
   'membership.ask',
+  'member.return',
+  'history.read',
 ];
 const verbs = [...Object.keys(apiVerbs), 'no.such', 'model', '__proto__', 'toString'];
 const events = [

@@ -55,13 +55,12 @@ export function cellsOf(workflow: Cell['workflow']): readonly Cell[] {
 
 /** One of each workflow, and another one each time that `rotation` grows by one. */
 export function selection(rotation: number): readonly Cell[] {
-  const chosen = cellNames.flatMap((name) => {
+  return cellNames.flatMap((name, place) => {
     // Cells that wait half a minute for a lost controller are left to the long run.
     const cells = cellsOf(name).filter(({ victim }) => victim !== 'target for good');
-    return cells.slice(rotation % cells.length).slice(0, 1);
+    // Neighbouring cells have different victims, so the offset gives each sample all kinds of them.
+    return cells.slice((rotation + place) % cells.length).slice(0, 1);
   });
-  const first = rotation % chosen.length;
-  return [...chosen.slice(first), ...chosen.slice(0, first)];
 }
 
 export function nameOf({ workflow, at, victim }: Cell): string {

@@ -23,6 +23,8 @@ export async function runCells({ cells, onRow }: RunOptions): Promise<void> {
   try {
     for (const cell of cells) {
       const { workflow } = cell;
+      // Each cluster's writer would otherwise keep the processors busy while another cluster is in use.
+      for (const world of worlds.values()) await world.pauseWrites();
       if (workflow === 'recover') {
         recover ??= await RecoverWorld.start();
         onRow(await recover.play(cell));
@@ -31,6 +33,7 @@ export async function runCells({ cells, onRow }: RunOptions): Promise<void> {
       const kind = scenarios[workflow].world;
       const world = worlds.get(kind) ?? (await World.start(optionsOf[kind]));
       worlds.set(kind, world);
+      world.resumeWrites();
       const row = await playRound(world, { ...cell, workflow }).catch((error: unknown) => notPlayed(cell, error));
       onRow(row);
       // A half-finished operation may spoil the next cell, which then gets a new cluster.
