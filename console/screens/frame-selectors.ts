@@ -29,7 +29,7 @@ export function footerOf(state: State): FooterProps {
   const { flash, prompt } = state.view;
   return {
     flash: flash === null ? null : { level: flash.level, ...flashLines(state) },
-    filter: prompt === null ? null : { input: prompt.input, hasSelectors: prompt.list === 'model' },
+    filter: prompt === null ? null : { input: prompt.input, hasSelectors: ['model', 'routers'].includes(prompt.list) },
     bindings: prompt === null ? footerBindings(state) : [],
     cursor: cursorShown(state),
   };

@@ -64,9 +64,11 @@ export class SchemaChecker {
       return { field: 'schema.$schema', message: 'must name JSON Schema draft-07, 2019-09 or 2020-12' };
     const meta = this.#metas.get(dialect) ?? new Dialect({ logger: false, ownProperties: true });
     this.#metas.set(dialect, meta);
-    if (meta.validateSchema(withoutDialect(schema)) !== true) return problemOf('schema', meta.errors?.[0]);
-    // Checking an empty map finds references that go round in a circle.
+    // The validator of schemas is compiled at its first use, which must not count against the time limit.
+    meta.validateSchema({});
     return this.#bounded('schema', () => {
+      if (meta.validateSchema(withoutDialect(schema)) !== true) return problemOf('schema', meta.errors?.[0]);
+      // Checking an empty map finds references that go round in a circle.
       this.#validatorOf(schema)({});
       return null;
     });
@@ -116,7 +118,7 @@ function failureText(error: unknown, msMax: number): string {
 }
 
 function dialectOf({ $schema = draft7 }: JsonMap): string {
-  return String($schema).replace(/^https?:\/\/|#$/g, '');
+  return typeof $schema === 'string' ? $schema.replace(/^https?:\/\/|#$/g, '') : '';
 }
 
 function withoutDialect({ $schema: _dialect, ...schema }: JsonMap): JsonMap {
@@ -189,6 +191,8 @@ function problemOf(root: string, error: ErrorObject | undefined): SchemaProblem 
         message: 'is not a known field',
         rule,
       };
+    case 'propertyNames':
+      return { field: at(params['propertyName']), message: 'is not an allowed name', rule };
     case 'enum':
       return {
         field: at(),

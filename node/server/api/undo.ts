@@ -19,6 +19,7 @@ import {
   inverseOf,
   isInverse,
   journalBeginning,
+  journalIndexesMax,
   type ModelMeta,
   type ModelStore,
   type NetChange,
@@ -53,6 +54,8 @@ const obstaclesMax = 20;
 const pieceEntities = 100;
 /** Changes on their way through the log at the same time. */
 const underWayMax = 256;
+/** Other writes that are expected between two changes of one command, at most. */
+const commandGapMax = 1_000;
 
 interface Undo {
   readonly plan: UndoPlan;
@@ -170,7 +173,15 @@ async function rowsOf(store: Store, { change, only }: Params): Promise<readonly 
   const rows: ChangeRow[] = [];
   for await (const each of changesBack(store, { requestText: command }))
     if (commandIdOf(each) === command) rows.push(each);
+  if (isPartlyPruned(store, command, rows.at(-1) ?? row)) throw notKept(store, `the beginning of the change ${change}`);
   return rows;
+}
+
+/** Whether the journal has dropped the first changes of a command, so that an undo would take back only the rest. */
+function isPartlyPruned(store: Store, command: string, oldestKept: ChangeRow): boolean {
+  const { position, journalStart } = metaOf(store);
+  const isFull = position.index - journalStart >= journalIndexesMax;
+  return isFull && oldestKept.index - journalStart <= commandGapMax && store.outcomeOf(command) === undefined;
 }
 
 function rowNamed(store: Store, change: string): ChangeRow {

@@ -37,6 +37,15 @@ test('schemas of three drafts are taken, and a faulty one is refused with its ca
   t.regex(check({ $async: true }), /not a keyword/);
 });
 
+test('keys that objects inherit in JavaScript are refused with a cause, like any others', (t) => {
+  t.like(checker.checkSchema({ $schema: { toString: 1 } }), { field: 'schema.$schema' });
+  t.like(checker.checkSchema({ enum: [{ toString: 1 }, { toString: 2 }] }), { field: 'schema' });
+  t.like(checker.checkData({ propertyNames: { maxLength: 4 } }, { port: 1, toString: 2 }), {
+    field: 'data.toString',
+    rule: 'propertyNames',
+  });
+});
+
 test('neither a pattern nor references can stall the check', (t) => {
   t.regex(value({ pattern: '^(a+)+$' }, `${'a'.repeat(20_000)}!`), /\[pattern\]$/);
   const twice = (level: number) => ({ allOf: [0, 1].map(() => ({ $ref: `#/definitions/d${level + 1}` })) });

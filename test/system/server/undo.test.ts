@@ -153,6 +153,24 @@ test('an update from before the upgrade is undone from the change before it, and
   t.false('before' in (changes[0] ?? {}));
 });
 
+test('a command whose first changes the journal has dropped is not undone in part', async (t) => {
+  const model = begun();
+  for (const number of [1, 2, 3]) model.create('service', `web-${number}`, {}, partOf('large-import', number));
+  const change = at(model);
+  const meta = model.store.meta();
+  if (meta === undefined) throw new Error('there is no model');
+  const keepAfter = (journalStart: number): void => {
+    model.store.pruneJournal(journalStart);
+    const position = { ...meta.position, index: journalStart + journalIndexesMax };
+    model.store.putMeta({ ...meta, journalStart, position });
+  };
+  keepAfter(meta.position.index - 3);
+  t.is((await plan(model, change)).plan.steps.length, 3);
+  keepAfter(meta.position.index - 2);
+  await t.throwsAsync(plan(model, change), { code: 'not-found', message: /^the beginning of the change/ });
+  t.is((await plan(model, change, { only: true })).plan.steps.length, 1);
+});
+
 test('a request whose id only looks like the second change of another is undone alone', async (t) => {
   const model = begun();
   model.create('service', 'web', {}, { requestId: 'create-web' });
