@@ -49,11 +49,24 @@ async function startWorld() {
     what: 'the controllers',
     timeoutMs: 90_000,
   });
-  for (const id of ids.slice(1)) {
-    const joined = await alice('members', 'join', id, '--yes', '--timeout', '60s');
-    if (joined.code !== 0) throw new Error(joined.stderr);
-  }
-  return { ...servers, auth, alice, client, connect, controllers, credsOf };
+  /** Checks refuse a workflow during an election, and while a busy machine makes round trips or syncs slow. */
+  const changeMembers = async (...args: readonly string[]): Promise<readonly string[]> => {
+    const refusals: string[] = [];
+    const attempt = async (): Promise<boolean> => {
+      const { code, stderr } = await alice('members', ...args, '--yes', '--timeout', '60s');
+      if (code !== 0) refusals.push(stderr);
+      return code === 0;
+    };
+    await eventually(attempt, {
+      what: args.join(' '),
+      timeoutMs: 90_000,
+      intervalMs: 500,
+      show: () => refusals.join(''),
+    });
+    return refusals;
+  };
+  for (const id of ids.slice(1)) await changeMembers('join', id);
+  return { ...servers, auth, alice, changeMembers, client, connect, controllers, credsOf };
 }
 let started: ReturnType<typeof startWorld> | undefined;
 export const world = () => (started ??= startWorld());

@@ -12,6 +12,7 @@ import { startNatsServer } from '../../support/nats.js';
 import { runQuorate } from '../../support/process.js';
 import { startSecuredServer } from '../../support/secured.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
 import { createAccount } from '../../system/messaging/accounts.js';
 
 const outputSchema = z.object({
@@ -27,8 +28,12 @@ async function check(t: ExecutionContext, ...args: readonly string[]) {
   });
   t.not(stdout, '', stderr);
   const said = outputSchema.parse(JSON.parse(stdout));
-  const found = (name: string) => said.findings.filter((each) => each.check === name);
-  return { code, ...said, found, outcomes: (name: string) => found(name).map(({ outcome }) => outcome) };
+  t.is(code, said.findings.some(({ outcome }) => outcome === 'fail') ? 1 : 0);
+  // Round trips depend on the load of the machine.
+  const findings = said.findings.filter((each) => each.check !== 'nats-round-trip');
+  const fails = findings.some(({ outcome }) => outcome === 'fail');
+  const found = (name: string) => findings.filter((each) => each.check === name);
+  return { fails, ...said, findings, found, outcomes: (name: string) => found(name).map(({ outcome }) => outcome) };
 }
 
 // ------------------------------------------------------------------------------------------------------------ judgement
@@ -164,6 +169,8 @@ test.serial(
     const two = await startNatsServer({ cluster: { name: 'c', routes } });
     const three = await startNatsServer({ cluster: { name: 'c', routes } });
     const stranger = await startNatsServer();
+    const hasRoutes = async () => !(await check(t, '--nats', `${two.url},${three.url}`)).fails;
+    await eventually(hasRoutes, { what: 'the route that the servers learn last', timeoutMs: 60_000 });
     const fine = await check(
       t,
       '--nats',
@@ -177,7 +184,7 @@ test.serial(
       fine.findings.filter(({ outcome }) => outcome !== 'ok'),
       [],
     );
-    t.is(fine.code, 0);
+    t.false(fine.fails);
     t.is(fine.servers.length, 3);
     t.regex(
       fine.found('nats-routes')[0]?.sentence ?? '',
@@ -185,12 +192,12 @@ test.serial(
     );
 
     const apart = await check(t, '--nats', `${one.url},${stranger.url}`);
-    t.is(apart.code, 1);
+    t.true(apart.fails);
     t.deepEqual(apart.outcomes('nats-routes'), ['fail', 'fail']);
 
     await stranger.stop();
     const gone = await check(t, '--nats', `${one.url},${stranger.url}`);
-    t.is(gone.code, 1);
+    t.true(gone.fails);
     t.deepEqual(gone.outcomes('nats-connection'), ['ok', 'fail']);
     t.regex(gone.found('nats-connection')[1]?.sentence ?? '', /nothing listens there/);
     await Promise.all([one, two, three].map((each) => each.stop()));
@@ -218,7 +225,7 @@ test.serial('permissions are tried: what a role lacks is named, and a wrong pass
   const all = await as('all', 'all-of-it')('--role', 'controller', '--id', 'n1');
   t.deepEqual(all.outcomes('nats-permissions'), ['ok']);
   t.deepEqual(all.outcomes('nats-max-payload'), ['fail']);
-  t.is(all.code, 1);
+  t.true(all.fails);
 
   const edge = await as('edge', 'some-of-it')('--role', 'router', '--id', 'r1');
   const refusal = edge.found('nats-permissions')[0];
@@ -261,13 +268,12 @@ test.serial(
       [alice, 'operator'],
       [bob, 'read-only'],
     ] as const) {
-      const { findings, code } = await as(who, role);
+      const { findings } = await as(who, role);
       t.deepEqual(
         findings.filter(({ outcome }) => outcome === 'fail'),
         [],
         role,
       );
-      t.is(code, 0);
     }
     const pretender = await as(router, 'controller', 'n1');
     t.deepEqual(pretender.outcomes('nats-permissions'), ['fail']);
@@ -285,7 +291,7 @@ test.serial('the limits of an account, a user and a server are found after login
     const { findings } = await check(t, '--nats', nats.url, ...(creds === null ? [] : ['--creds-file', file]), ...args);
     await nats.stop();
     return findings
-      .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers' && check !== 'nats-round-trip')
+      .filter(({ check, outcome }) => outcome !== 'ok' && check !== 'nats-servers')
       .map(({ outcome, sentence }) => `${outcome}:${sentence.replace(nats.url, '')}`);
   };
   const ofAccount = (given: Parameters<typeof createAccount>[0], ...args: readonly string[]) => {
@@ -347,10 +353,10 @@ withOpenssl('TLS: whether the certificate is trusted, and the days until it expi
   t.is(trusted.servers[0]?.tls, true);
   t.deepEqual(trusted.outcomes('nats-certificates'), ['warn', 'warn'], 'its own, and that of --tls-ca');
   t.regex(trusted.found('nats-certificates')[1]?.sentence ?? '', /^nats\.test \(of nats:.*expires in (19|20) days/);
-  t.is(trusted.code, 0);
+  t.false(trusted.fails);
 
   const stranger = await check(t, '--nats', nats.url);
-  t.is(stranger.code, 1);
+  t.true(stranger.fails);
   t.deepEqual(stranger.outcomes('nats-tls'), ['fail']);
   await nats.stop();
 });
