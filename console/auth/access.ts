@@ -2,6 +2,7 @@
 import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
 import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
+import { addressOf } from '../../messaging/nats/server-order.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { type Deployment, type Identity, isOperatorMode, registrarName, serversOf } from './deployment.js';
 import type { AuthStore } from './store.js';
@@ -24,6 +25,15 @@ const requestMaxMs = 5_000;
 export function accessTo(store: AuthStore, servers: readonly string[] | undefined): Access {
   const deployment = store.read();
   return { store, deployment, servers: servers ?? serversOf(deployment) };
+}
+
+/**
+ * For commands that take their servers from a context: whether these are other addresses than the deployment's, such as a
+ * tunnel's. A list that is merely incomplete or outdated must not replace the deployment's, because every server is to be tested.
+ */
+export function isDetour(servers: readonly string[], deployment: Pick<Deployment, 'hosts' | 'port'>): boolean {
+  const own = serversOf(deployment).map(addressOf);
+  return !servers.some((server) => own.includes(addressOf(server)));
 }
 
 /** The file in the folder that holds the seed of an identity. */

@@ -12,13 +12,16 @@ export interface KeyLoss {
   readonly statuses: readonly NodeStatus[];
   /** Why the controllers could not be asked; null if they were. */
   readonly unreachable: string | null;
+  /** Controllers that still answer although their key is revoked, because their NATS server lacks the change so far. */
+  readonly revoked: readonly string[];
   /** How to avoid the loss. */
   readonly remedy: string;
 }
 
-export function keyLossFindings({ id, statuses, unreachable, remedy }: KeyLoss): readonly Finding[] {
-  if (statuses.length === 0) {
-    const sentence = `It is not known whether the cluster needs ${id}: ${unreachable ?? 'no controller answers'}.`;
+export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: KeyLoss): readonly Finding[] {
+  // Other controllers that are blank or removed know nothing about the members.
+  if (statuses.every(({ node, state }) => node !== id && state !== 'member' && state !== 'standalone')) {
+    const sentence = `It is not known whether the cluster needs ${id}: ${unreachable ?? 'no member answers'}.`;
     return [warn('cluster-heard', sentence, 'Check `quorate status`; --nats names other addresses.')];
   }
   const own = statuses.find(({ node }) => node === id);
@@ -33,9 +36,11 @@ export function keyLossFindings({ id, statuses, unreachable, remedy }: KeyLoss):
   if (!isVoter) return [warn('not-a-member', `${id} is a learner, and would be cut off.`, remedy)];
   const stays = warn('not-a-member', `${id} is a voter: it would be cut off, and still count for the quorum.`, remedy);
   const { ableVoters } = judgeHealth(facts);
-  // Without a leader, any member that answers may be needed to elect one.
-  const able =
-    ableVoters.length > 0 ? ableVoters : statuses.filter(({ state }) => state === 'member').map(({ node }) => node);
+  // Without a leader, any member that answers may be needed to elect one. The leader may still count one that was just cut off.
+  const able = statuses
+    .filter(({ node, state }) => state === 'member' && !revoked.includes(node))
+    .map(({ node }) => node)
+    .filter((node) => ableVoters.length === 0 || ableVoters.includes(node));
   const spare = spareVoters(configuration, (voter) => voter !== id && able.includes(voter));
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];

@@ -1,21 +1,27 @@
 /** Asks the controllers before `quorate auth` takes a key from one of them, and moves a controller to its new key. */
 import { existsSync } from 'node:fs';
+import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import type { ApiParams, ApiResult } from '../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
+import { wasRevoked } from './deployment.js';
 
 export interface ControllerFacts {
   readonly statuses: readonly NodeStatus[];
   /** Why the controllers could not be asked; null if they were. */
   readonly unreachable: string | null;
+  /** See `KeyLoss`. */
+  readonly revoked: readonly string[];
   readonly serverVersion: string;
   /** What the controller says of its key. `older`: its version cannot say. Null: it does not answer. */
   readonly key: ApiResult<'key.get'> | 'older' | null;
 }
 
-/** Controllers answer within a round trip; one that is silent for this long counts as absent. */
+/** Controllers usually answer within a round trip. */
 const collectMs = 700;
+/** A voter that is silent for this long too counts as absent. */
+const collectAgainMs = 2_000;
 /** A switch hands leadership over, and renews three connections one after the other. */
 const switchMaxMs = 30_000;
 
@@ -33,19 +39,30 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
   const facts = await withControllers(
     access,
     async (client, connection): Promise<ControllerFacts> => {
-      const statuses = await client.collectStatus(collectMs);
+      const statuses = await collectStatuses(client);
       const key = statuses.some(({ node }) => node === id)
         ? await client
             .request('key.get', {}, { node: id })
             .catch((error: unknown) => (toQuorateError(error).code === 'unknown-verb' ? ('older' as const) : null))
         : null;
-      return { statuses, unreachable: null, serverVersion: connection.info?.version ?? '', key };
+      const revoked = statuses
+        .map(({ node }) => node)
+        .filter((name) => wasRevoked(access.deployment, { role: 'controller', name }));
+      return { statuses, unreachable: null, revoked, serverVersion: connection.info?.version ?? '', key };
     },
     who,
   );
   return facts instanceof QuorateError
-    ? { statuses: [], unreachable: facts.message, serverVersion: '', key: null }
+    ? { statuses: [], unreachable: facts.message, revoked: [], serverVersion: '', key: null }
     : facts;
+}
+
+/** Asks a second time if a voter is missing, so that a late answer does not look like a lost quorum. */
+async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
+  const first = await client.collectStatus(collectMs);
+  const voters = first.flatMap(({ raft }) => raft?.configuration.voters ?? []);
+  const isComplete = first.length > 0 && voters.every((voter) => first.some(({ node }) => node === voter));
+  return isComplete ? first : client.collectStatus(collectAgainMs);
 }
 
 /** Has the controller create its next key, and returns the public half. */

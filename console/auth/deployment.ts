@@ -61,6 +61,9 @@ const leafSchema = z.object({
   host: z.string(),
   port: portSchema,
   routers: z.array(identifierSchema),
+  /** Where its files and its state are on its host. */
+  folder: z.string().optional(),
+  stateFolder: z.string().optional(),
   /** The keys of its links. Earlier ones stay valid while the leaf's new folder is on its way. */
   linkKey: keySchema,
   previousKeys: z.array(keySchema),
@@ -148,6 +151,16 @@ export function withoutIdentity(deployment: Deployment, role: ManagedRole, name:
 export function withRevocation(deployment: Deployment, revocation: Revocation): Deployment {
   if (deployment.revoked.some(({ publicKey }) => publicKey === revocation.publicKey)) return deployment;
   return { ...deployment, revoked: [...deployment.revoked, revocation].slice(-revocationsMax) };
+}
+
+/** Whether the key under this name was revoked, and no new one was added since. */
+export function wasRevoked(
+  { identities, revoked, leaves = [] }: Deployment,
+  who: Pick<Revocation, 'role' | 'name'>,
+): boolean {
+  const isIt = ({ role, name }: { role: string; name: string }): boolean => role === who.role && name === who.name;
+  const hasKey = who.role === 'leaf' ? leaves.some(({ name }) => name === who.name) : identities.some(isIt);
+  return !hasKey && revoked.some(isIt);
 }
 
 export function keysOf({ publicKey, previousKey }: Pick<Identity, 'publicKey' | 'previousKey'>): readonly string[] {

@@ -1,6 +1,5 @@
 /** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
 import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { makeDirectory } from '../../messaging/make-directory.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
@@ -10,8 +9,8 @@ import { protocolVersion } from '../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
-import { toYaml } from '../presentation/serialize.js';
 import { obtainCreds } from './key-request.js';
+import { configuredRouter, routerConfig, routerFilesIn } from './router-config.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -31,40 +30,41 @@ const acceptedPollMs = 100;
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
   makeDirectory(directory, 0o700);
-  const keyFile =
-    token.jwt === undefined
-      ? { nkeySeedFile: join(directory, 'router.seed') }
-      : { credsFile: join(directory, 'router.creds') };
-  refuseOtherRouter(token, keyFile.credsFile);
-  const tls = { caFile: join(directory, 'ca.pem') };
+  const files = routerFilesIn(directory);
+  refuseOtherRouter(token, directory);
+  const present = existsSync(files.config) ? readTextFile(files.config) : null;
+  const config = routerConfig(token, directory, files.config, present);
+  // A router may run from this directory, and must keep its authority if the enrolment fails.
+  const tls = { caFile: `${files.authority}.next` };
   write(tls.caFile, token.authority);
-  const own = { servers: token.servers, tls, name: `quorate enrol ${token.router}` };
-  const publicKey =
-    keyFile.credsFile === undefined
-      ? await enrolSeed(token, { ...own, nkeySeedFile: keyFile.nkeySeedFile }, now)
-      : await enrolCreds(token, { ...own, credsFile: keyFile.credsFile }, now);
-  const configFile = join(directory, 'quorate.yaml');
-  write(
-    configFile,
-    toYaml({
-      nats: token.servers,
-      cluster: token.cluster,
-      ...keyFile,
-      tls,
-      router: { id: token.router, dataDir: directory },
-    }),
-  );
-  return { router: token.router, publicKey, configFile };
+  try {
+    const own = { servers: token.servers, tls, name: `quorate enrol ${token.router}` };
+    const publicKey =
+      token.jwt === undefined
+        ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)
+        : await enrolCreds(token, { ...own, credsFile: files.creds }, now);
+    write(files.authority, token.authority);
+    write(files.config, config);
+    return { router: token.router, publicKey, configFile: files.config };
+  } finally {
+    rmSync(tls.caFile, { force: true });
+  }
 }
 
-/** A mistyped directory must not take the key of the router that runs there. */
-function refuseOtherRouter(token: EnrolmentToken, credsFile: string | undefined): void {
-  const name =
-    credsFile !== undefined && existsSync(credsFile) ? userClaimsOf(readTextFile(credsFile))?.name : undefined;
-  if (name === undefined || name === token.router) return;
-  throw new QuorateError('already-exists', `${credsFile} holds the key of router ${name}, not of ${token.router}`, {
-    remedy: 'Give each router its own --data-dir.',
-  });
+/** A mistyped directory or a mixed-up token must not take the key of the router that runs there. */
+function refuseOtherRouter(token: EnrolmentToken, directory: string): void {
+  const files = routerFilesIn(directory);
+  const hasCreds = existsSync(files.creds);
+  if (!hasCreds && !existsSync(files.seed)) return;
+  const { cluster = token.cluster, id = token.router } = configuredRouter(files.config);
+  const name = hasCreds ? (userClaimsOf(readTextFile(files.creds))?.name ?? id) : id;
+  // A seed can be enrolled in another cluster without being lost, but creds would be replaced.
+  if (name === token.router && (cluster === token.cluster || !hasCreds)) return;
+  throw new QuorateError(
+    'already-exists',
+    `${directory} holds the key of router ${name} in cluster ${cluster}, but the token is for ${token.router} in ${token.cluster}`,
+    { remedy: 'Give each router its own --data-dir.' },
+  );
 }
 
 async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFile: string }, now: number) {

@@ -2,14 +2,28 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
 
-const namePattern = /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/;
+const labelPattern = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/i;
+/** Resolvers disagree on a name that ends in a number: `10.0.0.010` is 10.0.0.8 to some, and invalid to others. */
+const numberPattern = /^(?:\d+|0x[\da-f]*)$/i;
+
+function isHost(host: string): boolean {
+  if (isIP(host) !== 0) return !host.includes('%');
+  const labels = host.split('.');
+  return (
+    host.length <= 253 && labels.every((label) => labelPattern.test(label)) && !numberPattern.test(labels.at(-1) ?? '')
+  );
+}
 
 export const hostSchema = z
   .string()
-  .refine((host) => namePattern.test(host) || (isIP(host) === 6 && !host.includes('%')), {
-    error: 'is not a host name or an address',
-  })
-  .transform(plainHost);
+  .refine(isHost, { error: 'is not a host name or an address, such as nats1.example.com, 10.0.0.1 or fd00::1' })
+  .transform((host) => plainHost(host.toLowerCase()));
+
+/** Whether other machines can reach one host at this name or address: it is not a wildcard, multicast, or IPv6 link-local. */
+export function isUnicast(host: string): boolean {
+  if (isIP(host) === 4) return !/^(?:0|22[4-9]|2[3-5]\d)\./.test(host);
+  return host !== '::' && !/^(?:fe[89ab][\da-f]|ff[\da-f]{2}):/.test(host);
+}
 
 /**
  * Writes an IPv6 address in its shortest form, and one that only maps an IPv4 address (`::ffff:10.0.0.1`) as that address. TLS

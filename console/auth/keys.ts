@@ -10,6 +10,7 @@ import {
   keysOf,
   known,
   type ManagedRole,
+  wasRevoked,
   withIdentity,
   withKeys,
   withoutIdentity,
@@ -103,11 +104,6 @@ export async function revokeKeys(access: Access, who: Who, now: number): Promise
   // Whatever the servers did: the mark exists for those that still accept the key.
   const marked = role === 'router' ? await withControllers(access, (client) => markRevoked(client, name, now)) : null;
   return { ...applied, marked: marked === null || marked instanceof QuorateError ? marked : marked.outcome };
-}
-
-export function wasRevoked({ identities, revoked }: Deployment, who: Who): boolean {
-  const isIt = ({ role, name }: { role: string; name: string }): boolean => role === who.role && name === who.name;
-  return revoked.some(isIt) && !identities.some(isIt);
 }
 
 /**

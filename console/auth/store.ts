@@ -71,7 +71,7 @@ export class AuthStore {
   createAuthority(cluster: string, now: number): void {
     if (this.exists())
       throw new QuorateError('already-exists', `${this.directory} holds a deployment already`, {
-        remedy: 'Choose another folder with --dir; `quorate auth list` shows who is in this one.',
+        remedy: `Choose another folder with --dir. To see who is in this one: \`quorate auth list --dir ${shellWord(this.directory)}\`.`,
       });
     const authority = makeAuthority(authorityName(cluster), now);
     this.write(this.#authorityKeyFile, authority.privateKey);

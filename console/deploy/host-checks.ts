@@ -138,14 +138,20 @@ function readRecord(): Installed | null {
 const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
 
 /** An installation only updates its own controller. Pure. */
-export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }: Occupancy): Finding {
+export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }: Occupancy, newKeys = false): Finding {
   const check = 'installed';
   if (installed === null && leftover !== null)
     return fail(check, `${leftover} belongs to a controller that no bundle has installed`, clearHost);
-  if (installed !== null && (installed.account !== bundle.account || installed.id !== bundle.id)) {
+  if (installed !== null && (installed.cluster !== bundle.cluster || installed.id !== bundle.id)) {
     const other = installed.account === bundle.account ? 'the cluster' : 'another deployment, named';
     return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, clearHost);
   }
+  if (installed !== null && installed.account !== bundle.account && !newKeys)
+    return fail(
+      check,
+      `this host has ${installed.id} of another deployment, named ${installed.cluster}`,
+      `To replace all keys of this cluster and keep its data, give --new-keys. ${clearHost}`,
+    );
   if (installed !== null && installed.madeAt > bundle.madeAt)
     return fail(
       check,

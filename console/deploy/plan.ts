@@ -119,7 +119,7 @@ export function withHost(
   if (there !== undefined) {
     if (!there.founder && there.replaces === replaces && (id ?? there.id) === there.id) return { plan, host: there };
     throw new QuorateError('already-exists', `${address} is the host of ${there.id} already`, {
-      remedy: `If that machine was installed anew, give --replaces ${there.id}.`,
+      remedy: `If that machine was reinstalled, give --replaces ${there.id}.`,
     });
   }
   const rival = plan.hosts.find((each) => replaces !== undefined && each.replaces === replaces);

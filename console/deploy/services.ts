@@ -1,9 +1,10 @@
 /** Describes the services of a host as data: users, folders, files and units. Reads only the units that the package ships. */
 import { join } from 'node:path';
-import { parseDocument } from 'yaml';
-import { QuorateError } from '../../messaging/errors.js';
-import { issuedAtOf } from '../../messaging/nats/creds.js';
+import { userClaimsOf } from '../../messaging/nats/creds.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
+import { routerConfig } from '../auth/router-config.js';
+import type { EnrolmentToken } from '../auth/token.js';
+import { withSettings } from '../cli/config/edit.js';
 import { hostConfigPaths } from '../cli/config/file.js';
 import { packageRoot, program } from '../place.js';
 import type { Bundle } from './bundle.js';
@@ -96,8 +97,7 @@ export function controllerService(bundle: Bundle): Service {
   };
 }
 
-/** `enrolled`: the config file that the enrolment has written into the router's own folder. */
-export function routerService(enrolled: string): Service {
+export function routerService(token: EnrolmentToken): Service {
   const config = hostConfigPaths.router;
   const unit = unitOf(at.units.router, [process.execPath, program, 'router', '--config', config]);
   return {
@@ -105,14 +105,18 @@ export function routerService(enrolled: string): Service {
     user: at.users.quorate,
     home: at.dataFolder,
     folders: [configFolder, unit.folder],
-    files: [{ path: config, mode: 0o644, content: (present) => routerConfig(enrolled, present) }, ...unit.files],
+    files: [
+      { path: config, mode: 0o644, content: (present) => routerConfig(token, at.routerFolder, config, present) },
+      ...unit.files,
+    ],
   };
 }
 
-/** A controller rotates its key on its host, and an older bundle must not bring the revoked one back. */
+/** A controller rotates its key on its host, and an older bundle of the same deployment must not bring the revoked one back. */
 export function laterKey(present: string | null, offered: string): string {
-  const [presentAt, offeredAt] = [issuedAtOf(present ?? ''), issuedAtOf(offered)];
-  return present !== null && presentAt !== null && offeredAt !== null && presentAt >= offeredAt ? present : offered;
+  const [held, given] = [userClaimsOf(present ?? ''), userClaimsOf(offered)];
+  const isLater = held !== null && held.iss === given?.iss && held.iat >= given.iat;
+  return present !== null && isLater ? present : offered;
 }
 
 const controllerDefaults = `# \`quorate deploy install\` sets the connection, the id and the keys here, and keeps all other settings.
@@ -139,30 +143,6 @@ export function controllerConfig({ cluster, servers, id, bootstrapExpect }: Bund
     'node.routerSigningKeyFile': join(at.keysFolder, 'router-signing.seed'),
     'node.bootstrapExpect': bootstrapExpect ?? undefined,
   });
-}
-
-function routerConfig(enrolled: string, present: string | null): string {
-  if (present === null) return enrolled;
-  const { router, ...connection } = parseDocument(enrolled).toJS();
-  return withSettings(present, hostConfigPaths.router, { ...connection, 'router.id': router.id });
-}
-
-/** Keeps the other settings and the comments; returns the same text if nothing differs. */
-function withSettings(text: string, path: string, settings: Readonly<Record<string, unknown>>): string {
-  const document = parseDocument(text);
-  try {
-    const before = document.toString();
-    for (const [key, value] of Object.entries(settings)) {
-      const held = key.split('.').reduce((inside, name) => inside?.[name], document.toJS());
-      if (value !== undefined && JSON.stringify(held) !== JSON.stringify(value)) document.setIn(key.split('.'), value);
-    }
-    return document.toString() === before ? text : document.toString();
-  } catch (error) {
-    throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {
-      remedy: 'Correct it, or remove it to have it written anew.',
-      cause: error,
-    });
-  }
 }
 
 /** The shipped unit as it is, and a drop-in with the paths of this host's programs. `systemctl edit` overrides both. */

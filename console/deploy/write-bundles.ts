@@ -2,7 +2,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../messaging/text/text-file.js';
-import { identityOf, inOperatorMode, serversOf } from '../auth/deployment.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../auth/deployment.js';
 import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
 import type { AuthStore } from '../auth/store.js';
 import { encodeBundle } from './bundle.js';
@@ -11,11 +11,16 @@ import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './pla
 
 export const bundleFileOf = (store: AuthStore, id: string): string => join(store.directory, 'bundles', `${id}.bundle`);
 
-/** Stores the plan, and makes its hosts the NATS servers of the deployment. */
-export async function adoptPlan(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
-  writePlan(store, plan);
+/** Makes the hosts of the plan the NATS servers of the deployment. */
+export async function adoptHosts(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
   const addresses = stayingHosts(plan).map(({ address }) => address);
   await setHosts(store, addresses, now);
+}
+
+/** Stores the plan, adopts its hosts, and deletes the bundles of former hosts. */
+export async function adoptPlan(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
+  writePlan(store, plan);
+  await adoptHosts(store, plan, now);
   for (const id of plan.retired) rmSync(bundleFileOf(store, id), { force: true });
 }
 
@@ -23,7 +28,7 @@ export async function adoptPlan(store: AuthStore, plan: HostsPlan, now: number):
 export async function ensureKey(store: AuthStore, id: string, now: number): Promise<boolean> {
   const deployment = store.read();
   if (identityOf(deployment, 'controller', id) !== undefined) return true;
-  if (deployment.revoked.some(({ role, name }) => role === 'controller' && name === id)) return false;
+  if (wasRevoked(deployment, { role: 'controller', name: id })) return false;
   await addIdentity(store, { role: 'controller', name: id }, now);
   return true;
 }

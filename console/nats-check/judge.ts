@@ -125,7 +125,7 @@ function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
     fail(
       check,
       `messages sent to ${from} do not arrive at ${to}`,
-      'Put both into one NATS cluster: check `cluster { routes }` of their configurations, and at the account of the user on each.',
+      'Put both into one NATS cluster: check `cluster { routes }` of their configurations, and the account of the user on each.',
     ),
   );
 }
@@ -188,7 +188,9 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
   if (connection === null || !connection.ok) return [];
   const { denied, notTried } = connection;
   const but =
-    notTried.length === 0 ? '' : `, but for ${listed(notTried)}, because a real controller or router would receive it`;
+    notTried.length === 0
+      ? ''
+      : `, except ${listed(notTried)}, where a real controller or router would receive the message`;
   const shown = denied.slice(0, deniedShownMax).join(', ');
   const more = denied.length > deniedShownMax ? `, and ${denied.length - deniedShownMax} more` : '';
   return [

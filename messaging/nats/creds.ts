@@ -41,12 +41,6 @@ export function userClaimsOf(text: string): UserClaims | null {
   }
 }
 
-/** When the JWT in a creds file was issued, in milliseconds since 1970; null if the text holds none. */
-export function issuedAtOf(text: string): number | null {
-  const claims = userClaimsOf(text);
-  return claims === null ? null : claims.iat * 1_000;
-}
-
 /** Writes a new file and renames it, so that readers never see half of it, and only its owner can read it. */
 export function writeSecretFile(path: string, text: string): void {
   const beside = `${path}.${process.pid}`;

@@ -52,7 +52,7 @@ export function leavesWith({ leaves = [] }: Deployment, router: string): readonl
 
 /** Writes the folder of a leaf, with a new link. An earlier link stays valid until it is revoked. */
 export async function createLeaf(store: AuthStore, given: NewLeaf, now: number): Promise<Leaf> {
-  const { name, host, port, routers } = given;
+  const { name, host, routers } = given;
   if (routers.length > leafRoutersMax)
     throw new QuorateError(
       'too-large',
@@ -75,7 +75,7 @@ export async function createLeaf(store: AuthStore, given: NewLeaf, now: number):
     ]);
     const before = leafOf(held, name);
     const previousKeys = before === undefined ? [] : [...before.previousKeys, before.linkKey];
-    return withLeaf(held, name, { name, host, port, routers, linkKey: link.publicKey, previousKeys, createdAt: now });
+    return withLeaf(held, name, { ...given, linkKey: link.publicKey, previousKeys, createdAt: now });
   });
   return knownLeaf(changed, name);
 }

@@ -89,13 +89,16 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
         }),
       ),
     );
-    const isPartial = first !== null && servers.length < changed.hosts.length;
-    const others = isPartial ? await askOthers(first, await connections, changed) : [];
+    // Several addresses may lead to one server, which must not stand in for the others.
+    const names = (await connections).map((each, at) => each?.info?.server_name ?? servers[at] ?? '');
+    const distinct = tested.filter((_effect, at) => names.indexOf(names[at] ?? '') === at);
+    const isPartial = first !== null && distinct.length < changed.hosts.length;
+    const others = isPartial ? await askOthers(first, new Set(names), changed) : [];
     const answered = await leaves;
     const ofLeaves = (wanted.leaves ?? []).map(
       (leaf): ServerEffect => ({ server: `leaf ${leaf}`, state: answered.includes(leaf) ? 'applied' : 'away' }),
     );
-    return appliedOf(first !== null, [...tested, ...others, ...ofLeaves]);
+    return appliedOf(first !== null, [...distinct, ...others, ...ofLeaves]);
   } finally {
     await Promise.all((await connections).map((each) => each?.close()));
   }
@@ -210,11 +213,10 @@ const loadedSchema = z.object({ server: z.object({ name: z.string() }), data: z.
  */
 async function askOthers(
   connection: NatsConnection,
-  tested: readonly (NatsConnection | null)[],
+  testedNames: ReadonlySet<string>,
   { hosts, trust }: OperatorDeployment,
 ): Promise<readonly ServerEffect[]> {
-  const testedNames = new Set(tested.map((each) => each?.info?.server_name));
-  const expected = hosts.length - tested.length;
+  const expected = hosts.length - testedNames.size;
   const states = new Map<string, ServerEffect['state']>();
   const deadline = performance.now() + effectMaxMs;
   for (;;) {

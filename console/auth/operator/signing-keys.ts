@@ -18,21 +18,21 @@ export const speakers = [
 /** `operator` signs accounts, `system` the users of the system account, and `leaf` the links of leaf nodes. */
 export type SigningKeyName = Speaker | 'operator' | 'system' | 'leaf';
 
-function fileOf(store: AuthStore, name: SigningKeyName): string {
+export function signingKeyFile(store: AuthStore, name: SigningKeyName): string {
   return join(store.directory, 'signing', `${name}.seed`);
 }
 
 /** Returns the public key. */
 export function createSigningKey(store: AuthStore, name: SigningKeyName): string {
   const { seed, publicKey } = createKeyPair(name === 'operator' ? 'operator' : 'account');
-  store.write(fileOf(store, name), `${seed}\n`);
+  store.write(signingKeyFile(store, name), `${seed}\n`);
   return publicKey;
 }
 
 /** @throws QuorateError `invalid-config` */
 export function signingSeed(store: AuthStore, name: SigningKeyName): string {
   const remedy = `Restore it from a backup of ${store.directory}.`;
-  const seed = readTextFile(fileOf(store, name), { what: 'the signing key', remedy }).trim();
+  const seed = readTextFile(signingKeyFile(store, name), { what: 'the signing key', remedy }).trim();
   if (/^S[AO]/.test(seed) && publicKeyOf(seed) !== null) return seed;
-  throw new QuorateError('invalid-config', `there is no signing key in ${fileOf(store, name)}`, { remedy });
+  throw new QuorateError('invalid-config', `there is no signing key in ${signingKeyFile(store, name)}`, { remedy });
 }

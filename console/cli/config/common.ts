@@ -341,13 +341,17 @@ function tlsSetting(part: 'ca' | 'cert' | 'key', describe: string): Setting<stri
 }
 
 function natsUrl(): typeof anyText {
-  return anyText
-    .refine((given) => natsSchemes.has(parseUrl(given)?.protocol ?? '') && parseUrl(given)?.hostname !== '', {
-      error: 'is not an address of a NATS server, such as nats://host:4222',
-    })
-    .refine((given) => (parseUrl(given)?.username ?? '') === '', {
-      error: 'holds credentials: give them with --user and --password-file instead',
-    });
+  return (
+    anyText
+      .refine((given) => natsSchemes.has(parseUrl(given)?.protocol ?? '') && parseUrl(given)?.hostname !== '', {
+        error: 'is not an address of a NATS server, such as nats://host:4222',
+      })
+      .refine((given) => (parseUrl(given)?.username ?? '') === '', {
+        error: 'holds credentials: give them with --user and --password-file instead',
+      })
+      // The scheme decides on TLS and WebSockets, and is compared in lower case.
+      .transform((given) => given.replace(/^\w+:\/\//, (scheme) => scheme.toLowerCase()))
+  );
 }
 
 const natsSchemes: ReadonlySet<string> = new Set(['nats:', 'tls:', 'ws:', 'wss:']);

@@ -13,6 +13,8 @@ import { type Block, blocksOf, Reader } from '../hosts/manual.js';
 
 const refused = machinesRefused('systemd');
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
+const securityBlocks = blocksOf('security.md');
+const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;
 let operator: Machine;
 let reader: Reader;
@@ -153,7 +155,10 @@ chapter('a fourth host is added and removed', async (t) => {
 });
 
 chapter('the commands of docs/security.md work', async (t) => {
-  await follow(t, blocksOf('security.md'));
+  await follow(
+    t,
+    securityBlocks.filter((block) => !replacesKeys(block)),
+  );
   await sees('quorate status', /Healthy: 3 of 3/);
 });
 
@@ -213,4 +218,22 @@ chapter('a snapshot is saved to the operator, and restored', async (t) => {
   t.true(names.includes('written-1\n') && !names.includes('after-the-snapshot'));
   await sees('quorate routers', /edge-1\s+online\s+in sync/);
   t.deepEqual([...unread], [], 'every block of the page was run');
+});
+
+chapter('all keys are replaced, and the hosts keep their data', async (t) => {
+  const [onFirstHost, onRouter] = securityBlocks.filter(replacesKeys).map((block) => [block]);
+  await follow(t, onFirstHost ?? []);
+  for (const number of [2, 4]) {
+    const command = `scp quorate-auth/bundles/ctrl${number}.bundle 10.0.0.${number}:`;
+    await reader.follow({ heading: '', lines: [{ command, host: null, kind: 'ends' }] });
+    const install = `quorate deploy install ctrl${number}.bundle`;
+    await refuses(t, await host(number), install, /another deployment.*\n.*--new-keys/);
+    await (await host(number)).succeed(`${install} --new-keys`);
+  }
+  await sees('quorate status', /Healthy: 3 of 3/);
+  await follow(t, onRouter ?? []);
+  await sees('quorate routers', /edge-1\s+online\s+in sync/);
+  t.true((await operator.succeed('quorate model list service -o name')).includes('written-1\n'));
+  const oldKey = '--creds-file old-auth/creds/operator-admin.creds';
+  await refuses(t, operator, `quorate members ${oldKey}`, /nats-refused/);
 });

@@ -1,11 +1,12 @@
 /** The parts of `quorate deploy` that need neither root nor a host. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { commands } from '../../../console/cli/commands/index.js';
 import { decodeBundle } from '../../../console/deploy/bundle.js';
 import { type Occupancy, occupancyFinding, reachFindings } from '../../../console/deploy/host-checks.js';
 import { controllerConfig, unitWord } from '../../../console/deploy/services.js';
+import { installThroughSsh } from '../../../console/deploy/ssh.js';
 import { controllerFinding } from '../../../console/deploy/started.js';
 import { callQuorate } from '../../support/cli.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -55,8 +56,10 @@ test.serial('a plan that cannot work is refused, and writes nothing', async (t) 
   for (const [flags, expected] of [
     ['--hosts a', /--cluster is missing/],
     ['--cluster c', /--hosts is missing/],
-    ['--cluster c --hosts a,b,A', /names A twice/],
+    ['--cluster c --hosts a,b,A', /names a twice/],
     ['--cluster c --hosts a,b,127.0.0.1', /cannot reach a host at 127/],
+    ['--cluster c --hosts fe80::1', /cannot reach a host at fe80/],
+    ['--cluster c --hosts 224.0.0.1', /cannot reach a host at 224/],
     ['--cluster c --hosts a:4222', /is not a host name/],
     ['--cluster c --hosts a,b,c,d,e,f,g,h,i,j', /at most 9/],
     ['--cluster c --hosts a --replicas 3', /--replicas is for Kubernetes/],
@@ -96,6 +99,9 @@ test.serial('a further host gets an id that was never used, and the same one whe
   t.like(bundle('ctrl5'), { address: '10.0.0.1', bootstrapExpect: null });
   t.is(bundle('ctrl5').servers.length, 4);
   t.regex((await add('10.0.0.3')).stderr, /is the host of ctrl3 already/);
+  t.regex((await add('B.example.com')).stderr, /is the host of ctrl2 already/);
+  t.regex((await add('0.0.0.0')).stderr, /cannot reach a host at 0/);
+  t.regex((await run('auth certificate --nats-host other')).stderr, /come from its plan/);
   t.regex((await add('10.0.0.6 --replaces ctrl1')).stderr, /ctrl5 on 10\.0\.0\.1 replaces ctrl1 already/);
   t.regex((await add('10.0.0.6 --replaces ctrl9')).stderr, /no host with the controller ctrl9/);
   t.regex((await add('10.0.0.6 --id admin')).stderr, /admin is or was in use/);
@@ -121,12 +127,15 @@ test.serial('an installation updates only its own controller, and only its own s
   const machine = operator();
   await machine.run(three);
   const bundle = machine.bundle('ctrl1');
-  const judged = (held: Partial<Occupancy>, given = bundle): string =>
-    occupancyFinding(given, { installed: null, leftover: null, hasKey: false, ...held }).outcome;
+  const judged = (held: Partial<Occupancy>, given = bundle, newKeys = false): string =>
+    occupancyFinding(given, { installed: null, leftover: null, hasKey: false, ...held }, newKeys).outcome;
   t.is(judged({}), 'ok');
   t.is(judged({ installed: bundle, leftover: '/var/lib/quorate' }), 'ok');
   t.is(judged({ leftover: '/var/lib/quorate' }), 'fail');
   t.is(judged({ installed: { ...bundle, account: 'another' } }), 'fail');
+  t.is(judged({ installed: { ...bundle, account: 'another' } }, bundle, true), 'ok');
+  t.is(judged({ installed: { ...bundle, account: 'another', cluster: 'staging' } }, bundle, true), 'fail');
+  t.is(judged({ installed: { ...bundle, account: 'another', id: 'ctrl2' } }, bundle, true), 'fail');
   t.is(judged({}, { ...bundle, keyFiles: [] }), 'fail');
   t.is(judged({ installed: bundle, hasKey: true }, { ...bundle, keyFiles: [] }), 'ok');
 
@@ -138,6 +147,46 @@ test.serial('an installation updates only its own controller, and only its own s
   );
   for (const broken of ['a: [', '- a list', 'node: 3'])
     t.throws(() => controllerConfig(bundle, broken), { message: /YAML/ });
+});
+
+test.serial('printed commands name the folder, and a leaf node keeps its own folders', async (t) => {
+  const { run, folder } = operator();
+  await run(three);
+  const rotated = await run('auth rotate operator admin --keep-old --nats TLS://tunnel:1');
+  t.true(rotated.stdout.includes(`admin --drop-old --dir ${folder} --nats tls://tunnel:1\n`), rotated.stdout);
+  t.true((await run('auth add operator admin')).stderr.includes(`rotate operator admin --dir ${folder}\``));
+  t.regex((await run('auth add operator bob')).stdout, /--as bob /);
+  t.regex((await run('auth add controller spare')).stdout, /--router-signing-key-file \S+router\.seed/);
+  t.regex((await run('auth revoke leaf nowhere --dry-run')).stderr, /no leaf node nowhere/);
+
+  await run('auth leaf site --host 10.0.1.1 --routers a --nats-folder /opt/leaf --state-folder /opt/state');
+  t.true((await run('auth leaf site --routers a,b')).stdout.includes(`--drop-old --dir ${folder}\n`));
+  t.regex(readFileSync(path.join(folder, 'leaves/site/nats-server.conf'), 'utf8'), /\/opt\/state.*\/opt\/leaf/s);
+});
+
+test.serial('a name that is given twice leaves no half-made folder', async (t) => {
+  const { run, folder } = operator();
+  for (const ids of ['a,a', 'admin', 'registrar'])
+    t.regex((await run(`auth init --controller-ids ${ids}`)).stderr, /would be used twice/);
+  t.false(existsSync(folder));
+});
+
+test('ssh gets the bundle on its standard input, and its failure is reported', async (t) => {
+  const folder = temporaryDirectory('ssh');
+  const [bundle, seen] = [path.join(folder, 'bundle'), path.join(folder, 'seen')];
+  writeFileSync(bundle, 'keys\n');
+  const install = (user: string) =>
+    installThroughSsh(
+      { user, address: 'host.invalid', bundle },
+      { env: { PATH: folder, SEEN: seen }, signal: new AbortController().signal },
+    );
+  await t.throwsAsync(install('root'), { message: /ssh cannot be run: it does not exist/ });
+  const mock = '#!/bin/sh\nread -r input; echo "$input $*" >"$SEEN"; test "$2" = root\n';
+  writeFileSync(path.join(folder, 'ssh'), mock, { mode: 0o755 });
+  await install('root');
+  t.is(readFileSync(seen, 'utf8'), 'keys -l root -- host.invalid quorate deploy install -\n');
+  await t.throwsAsync(install('ubuntu'), { message: /not installed on host\.invalid: ssh ended with exit code 1/ });
+  t.regex(readFileSync(seen, 'utf8'), /host\.invalid sudo -n quorate/);
 });
 
 test('the flags of deploy are parsed like the flags of the same name, because one parser reads all', (t) => {

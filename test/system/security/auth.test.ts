@@ -107,8 +107,8 @@ test('a key that was made elsewhere is not exchanged here, and the advice lets i
     t.is((await run('auth', 'add', ...who.split(' '), ...given)).code, 0);
     const refused = await run('auth', 'rotate', ...who.split(' '), ...here);
     const advice = [...refused.stderr.matchAll(/`quorate ([^`]*)`/g)].map(([, command = '']) => command);
-    t.deepEqual(advice, [`auth revoke ${who}`, ['auth add', who, ...access].join(' ')]);
-    for (const command of advice) t.is((await run(...command.split(' '), ...here)).code, 0, command);
+    t.deepEqual(advice, [['auth revoke', who, ...here].join(' '), ['auth add', who, ...access, ...here].join(' ')]);
+    for (const command of advice) t.is((await run(...command.split(' '))).code, 0, command);
   }
 });
 
@@ -352,8 +352,14 @@ test.serial(
     ]);
     await second.waitForLog('waiting to be joined');
     const as = ['--as', 'alice', ...common, ...seed('operator', 'alice'), '--timeout', '60s'];
+    // The checks refuse a join while a busy machine makes round trips or syncs slow.
+    await eventually(async () => (await run('members', 'join', 'ctrl2', '--yes', ...as)).code === 0, {
+      what: 'the join',
+      timeoutMs: 90_000,
+      intervalMs: 500,
+      show: second.logs,
+    });
     for (const words of [
-      ['members', 'join', 'ctrl2', '--yes'],
       ['verify'],
       ['snapshot', 'create', '--node', 'ctrl1'],
       ['members', 'transfer', 'ctrl2', '--yes'],

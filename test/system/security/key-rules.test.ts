@@ -2,9 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import test from 'ava';
 import { nkeys } from 'nats';
+import { parse } from 'yaml';
 import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
 import { hostSchema } from '../../../console/auth/host.js';
 import { mergeRevocations } from '../../../console/auth/operator/account.js';
+import { routerConfig } from '../../../console/auth/router-config.js';
 import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { permissionsOf, templateOf } from '../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
@@ -85,6 +87,28 @@ test('an IPv4 address in the form of IPv6 gives a valid certificate', (t) => {
   }
   for (const host of [':::', 'ff', 'a:b', '::ffff:10.0.0.256', 'fe80::1%eth0', '[::1]'])
     t.is(hostSchema.safeParse(host).success, host === 'ff', host);
+});
+
+test('a mistyped address is not taken for a host name', (t) => {
+  for (const host of ['10.0.0.256', '10.0.0.010', '10.0.1', '4222', '0x7f000001', 'a..b', 'a-.b', 'a'.repeat(64)])
+    t.false(hostSchema.safeParse(host).success, host);
+  t.deepEqual(
+    ['1a', '10.Example.COM', 'FD00:0::1'].map((host) => hostSchema.parse(host)),
+    ['1a', '10.example.com', 'fd00::1'],
+  );
+});
+
+test('an enrolment changes only the connection in the config file of a router', (t) => {
+  const given = { cluster: 'c', router: '007', servers: ['tls://new'], seed: '', jwt: '', authority: '', expiresAt: 0 };
+  const present = 'nats: tls://old\nnkeySeedFile: /r/router.seed\nlogLevel: debug\nrouter: { dataDir: /ours }\n';
+  t.deepEqual(parse(routerConfig(given, '/r', '/etc/router.yaml', present)), {
+    nats: ['tls://new'],
+    cluster: 'c',
+    credsFile: '/r/router.creds',
+    tls: { caFile: '/r/ca.pem' },
+    logLevel: 'debug',
+    router: { id: '007', dataDir: '/ours' },
+  });
 });
 
 test('the certificate of a leaf node cannot open a route to the cluster', (t) => {

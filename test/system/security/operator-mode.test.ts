@@ -1,9 +1,14 @@
 /** Operator mode from the command line: keys of operators, controllers, routers and leaf nodes on real servers. */
 import { randomUUID } from 'node:crypto';
-import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
+import { makeAuthority } from '../../../console/auth/certificate.js';
+import { withoutIdentity } from '../../../console/auth/deployment.js';
 import { setHosts } from '../../../console/auth/operator/index.js';
+import { signingKeyFile } from '../../../console/auth/operator/signing-keys.js';
+import { decodeToken, encodeToken } from '../../../console/auth/token.js';
+import { firstPlan, writePlan } from '../../../console/deploy/plan.js';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
@@ -59,11 +64,19 @@ test('a server that is away is named, there is no tick, and it takes the revocat
   t.is(first.code, 1);
   t.notRegex(first.stdout, /✔/);
   t.true(first.stdout.includes(`in effect on 2 of 3 servers; away: ${urls[2]}`), first.stdout);
-  const throughOne = () => auth('revoke', 'operator', 'carol', '--nats', urls[0] ?? '');
-  t.regex((await throughOne()).stdout, /^▲.*\n.*in effect on 2 of 3 servers/);
+  t.true(first.stdout.includes(`Then: quorate auth revoke operator carol --dir ${store.directory}\n`));
+  const throughOne = (times: number) =>
+    auth('revoke', 'operator', 'carol', '--nats', Array(times).fill(urls[0]).join());
+  t.regex((await throughOne(3)).stdout, /^▲.*\n.*in effect on 2 of 3 servers/, 'three addresses of one server');
   await start('127.0.0.3');
   await eventually(async () => (await trials(carol))[2] === 'nats-refused', { what: 'the server to hear the others' });
-  t.regex((await throughOne()).stdout, /^✔ operator carol is revoked\n.*tested on 3 servers/);
+  await eventually(
+    async () => /^✔ operator carol is revoked\n.*tested on 3 servers/.test((await throughOne(1)).stdout),
+    {
+      what: 'the first server to have its route again',
+      timeoutMs: 60_000,
+    },
+  );
 });
 
 test('a push from an older copy of the folder takes no revocation back', async (t) => {
@@ -104,6 +117,10 @@ test('the controllers enrol a router: a token works once, and a newer one replac
   t.deepEqual(await trials(creds), accepted);
   t.is((await enrol(token, directory)).code, 0, 'again, after an interruption');
   t.regex((await enrol(await tokenFor('edge-other'), directory)).stderr, /holds the key of router edge-1/);
+  const foreign = { ...decodeToken(token), authority: makeAuthority('other', Date.now()).certificate };
+  t.regex((await enrol(encodeToken({ ...foreign, cluster: 'other' }), directory)).stderr, /edge-1 in cluster demo/);
+  t.is((await enrol(encodeToken(foreign), directory)).code, 1);
+  t.is(readFileSync(path.join(directory, 'ca.pem'), 'utf8'), decodeToken(token).authority, 'a failure changes nothing');
   t.regex((await auth('enrol', 'router', 'edge-1')).stderr, /has a key already/);
   t.regex((await auth('list')).stdout, /router\tedge-1\t\tmay connect[\s\S]*router\tedge-other\t\ttoken given out/);
   t.regex((await auth('serve')).stderr, /the controllers enrol routers/);
@@ -228,6 +245,7 @@ test('a leaf node carries its routers and nothing else, hears revocations, and a
   t.is((await auth('leaf', 'site1', '--drop-old', '--json')).code, 0);
   await leaf.waitForLog(/Authentication Revoked/);
   t.is((await auth('revoke', 'leaf', 'site1', '--json')).code, 0);
+  t.is((await auth('revoke', 'leaf', 'site1')).code, 0, 'it can be repeated');
   await leaf.stop();
 });
 
@@ -304,11 +322,38 @@ test('each controller rotates its key under writes, and no file is copied', asyn
   for (const each of controllers) t.notRegex(each.logs(), /Revoked/i, 'no connection was cut off');
 });
 
+test('a voter whose revocation has not reached its server yet does not count for the quorum', async (t) => {
+  t.timeout(120_000);
+  const { auth, store } = await world();
+  const before = store.read();
+  t.teardown(() => store.save(before));
+  store.save(withoutIdentity(before, 'controller', 'ctrl3', Date.now()));
+  t.regex(
+    (await auth('revoke', 'controller', 'ctrl2', '--dry-run')).stdout,
+    /Without ctrl2, the cluster has no quorum/,
+  );
+});
+
+test('the removal of a host can be repeated after its revocation has failed', async (t) => {
+  t.timeout(120_000);
+  const { auth, alice, store } = await world();
+  await auth('add', 'controller', 'ctrl4');
+  const key = copyOf(store.credsFile({ role: 'controller', name: 'ctrl4' }));
+  writePlan(store, firstPlan([...store.read().hosts, '127.0.0.4']));
+  const remove = () => alice('deploy', 'remove', 'ctrl4', '--yes', '--dir', store.directory);
+  const signingKey = signingKeyFile(store, 'operator');
+  renameSync(signingKey, `${signingKey}.away`);
+  t.regex((await remove()).stderr, /the signing key .* does not exist/);
+  renameSync(`${signingKey}.away`, signingKey);
+  t.regex((await remove()).stderr, /cannot be revoked/);
+  t.deepEqual(await trials(key), refused);
+});
+
 test('a key that a controller still needs is not taken, unless the operator insists', async (t) => {
   t.timeout(240_000);
-  const { auth, alice, credsOf, store, controllers } = await world();
+  const { auth, alice, changeMembers, credsOf, store, controllers } = await world();
   t.regex((await auth('revoke', 'controller', 'ctrl3')).stderr, /ctrl3 is a voter[\s\S]*not-confirmed/);
-  t.is((await alice('members', 'remove', 'ctrl3', '--yes', '--i-understand', 'ctrl3', '--timeout', '60s')).code, 0);
+  for (const refusal of await changeMembers('remove', 'ctrl3', '--i-understand', 'ctrl3')) t.log(refusal);
   t.regex((await auth('revoke', 'controller', 'ctrl3')).stdout, /^✔ controller ctrl3 is revoked/);
   await controllers[2]?.stop();
 
@@ -325,4 +370,5 @@ test('a key that a controller still needs is not taken, unless the operator insi
 
   t.is((await auth('revoke', 'controller', 'ctrl2', '--yes', '--i-understand', 'ctrl2')).code, 0);
   t.deepEqual(await trials(credsOf('ctrl2')), refused);
+  t.is((await auth('push')).code, 1, 'without a quorum, the keys that routers have replaced are not known');
 });

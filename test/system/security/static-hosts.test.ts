@@ -111,7 +111,9 @@ test('without a reload command, each step of an enrolment says what to copy; wit
   t.is((await enrol(made.stdout, directory)).code, 0);
 
   await auth('set', '--reload-command', reloadOf(2));
-  const second = await enrol((await auth('enrol', 'router', 'edge-2')).stdout, temporaryDirectory('edge-2'));
+  const token = (await auth('enrol', 'router', 'edge-2')).stdout;
+  t.regex((await enrol(token, directory)).stderr, /holds the key of router edge-1/);
+  const second = await enrol(token, temporaryDirectory('edge-2'));
   t.is(second.code, 0, second.stderr);
   await registrar.stop();
 });

@@ -15,8 +15,9 @@ import { findingSchema } from '../../../messaging/schemas/operations.js';
 import { findTool, toolPath } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { type NatsServer, startNatsServer } from '../../support/nats.js';
-import { startQuorate } from '../../support/process.js';
+import { quorateMain, startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { startTerminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 
 const folder = temporaryDirectory('ecosystem');
@@ -151,7 +152,7 @@ async function startWebSocketServer(): Promise<NatsServer & { readonly wss: stri
   return Object.assign(nats, { wss });
 }
 
-test.serial('a router and the command line work through wss://', async (t) => {
+test.serial('a router, the command line and the console work through wss://', async (t) => {
   t.timeout(120_000);
   const nats = await startWebSocketServer();
   const through = ['--nats', nats.wss, ...trusting];
@@ -163,6 +164,14 @@ test.serial('a router and the command line work through wss://', async (t) => {
     timeoutMs: 60_000,
   });
   t.deepEqual((await check(through)).problems, []);
+  if (findTool('tmux') === undefined) t.log('the console is not tried: tmux is missing');
+  else {
+    const terminal = await startTerminal([process.execPath, quorateMain, 'console', ...through], {
+      env: { XDG_CONFIG_HOME: temporaryDirectory('config') },
+    });
+    await terminal.waitForText('1 of 1 online', 60_000);
+    await terminal.kill();
+  }
 
   const refusal = async (...args: readonly string[]) => (await callQuorate([...args, '--timeout', '2s'])).stderr;
   t.regex(await refusal('status', '--nats', nats.wss), /not signed by a trusted authority/);

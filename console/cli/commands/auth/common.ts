@@ -3,14 +3,23 @@
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { type Access, accessTo } from '../../../auth/access.js';
-import { isOperatorMode, type ManagedRole, managedRoles, nameSchemaOf, serversOf } from '../../../auth/deployment.js';
+import { type Access, accessTo, keyPathOf } from '../../../auth/access.js';
+import {
+  type Identity,
+  isOperatorMode,
+  type ManagedRole,
+  managedRoles,
+  nameSchemaOf,
+  serversOf,
+} from '../../../auth/deployment.js';
 import { type Applied, serversIn, testedSentence } from '../../../auth/effect.js';
+import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
 import { AuthStore } from '../../../auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
 import { choice, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
+import { defaultFolder, withFolderFlags } from './folder-flags.js';
 
 export const folderSetting = setting({
   flag: 'dir',
@@ -21,7 +30,7 @@ export const folderSetting = setting({
   completes: 'directory',
   describe: 'Folder with the seeds and the configuration of nats-server; anyone who can read it has full access',
   defaultText: './quorate-auth',
-  schema: path.default('quorate-auth'),
+  schema: path.default(defaultFolder),
 });
 
 /** Address of NATS for the registrar, and for testing whether a change has taken effect. */
@@ -58,6 +67,16 @@ export function accessOf(given: { directory: string; servers: readonly string[] 
   return accessTo(openStore(given.directory), given.servers);
 }
 
+/** Completes the commands in `text`, so that they use the same folder and servers. */
+export function adviceFor({ store, deployment, servers }: Access, text: string): string {
+  const isOwn = servers.join() === serversOf(deployment).join();
+  return withFolderFlags(text, { directory: store.directory, servers: isOwn ? undefined : servers });
+}
+
+/** In operator mode, revoking the key of a controller does not end all access of its host. */
+export const remainingAccess =
+  'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/security.md.';
+
 export interface Outcome {
   /** True once every server was seen to have the change. */
   readonly done: string;
@@ -77,7 +96,12 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   const when = applied.reload.done
     ? `A server that returns takes the change from the others within seconds${isLeafAway ? ', but a leaf node only from a push' : ''}.`
     : 'The change is saved in the folder; --nats names other addresses.';
-  return [pending(out, outcome.pending), how, `  ${when}`, `  Then: ${outcome.again ?? 'quorate auth push'}`];
+  return [
+    pending(out, outcome.pending),
+    how,
+    `  ${when}`,
+    `  Then: ${adviceFor(access, outcome.again ?? 'quorate auth push')}`,
+  ];
 }
 
 /** With static keys, a change that waits to be copied is the normal case, and no failure. */
@@ -93,10 +117,25 @@ export function refuseWithoutEffect({ deployment }: Access, applied: Applied, wh
   });
 }
 
-/** Connection flags for a process that runs with the seed or creds in `keyFile`. */
-export function connectionFlags({ store, deployment }: Omit<Access, 'servers'>, keyFile: string): string {
-  const flag = isOperatorMode(deployment) ? '--creds-file' : '--nkey-seed-file';
-  return `--nats ${shellWord(serversOf(deployment).join(','))} --cluster ${deployment.cluster} ${flag} ${shellWord(keyFile)} --tls-ca ${shellWord(store.authorityFile)}`;
+/** The flags with which an identity of this folder connects. */
+export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Identity, 'role' | 'name'>): string {
+  const { store, deployment } = access;
+  const isOperator = isOperatorMode(deployment);
+  return [
+    ...(who.role === 'operator' ? ['--as', who.name] : []),
+    '--nats',
+    serversOf(deployment).join(','),
+    '--cluster',
+    deployment.cluster,
+    isOperator ? '--creds-file' : '--nkey-seed-file',
+    keyPathOf(access, who),
+    '--tls-ca',
+    store.authorityFile,
+    // Any controller may become the leader, which enrols the routers.
+    ...(isOperator && who.role === 'controller' ? ['--router-signing-key-file', signingKeyFile(store, 'router')] : []),
+  ]
+    .map(shellWord)
+    .join(' ');
 }
 
 export function pending(out: Output, sentence: string): string {

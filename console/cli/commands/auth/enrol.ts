@@ -1,6 +1,5 @@
 /** `quorate auth enrol` and `quorate auth serve`: routers enrol with a key that they make themselves. */
 import { readFileSync } from 'node:fs';
-import * as z from 'zod';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import type { Access } from '../../../auth/access.js';
 import { isOperatorMode, serversOf, withEnrolment } from '../../../auth/deployment.js';
@@ -10,16 +9,17 @@ import { runRegistrar } from '../../../auth/registrar.js';
 import { reload, reloadCommandRemedy, reloadsAll } from '../../../auth/reload.js';
 import { type EnrolmentToken, encodeToken } from '../../../auth/token.js';
 import { parentSetting, setting, yesSetting } from '../../config/common.js';
-import { anyText, choice, durationMs, formatDuration, list } from '../../config/setting.js';
-import { argument, defineCommand, usageError } from '../command.js';
+import { choice, durationMs, formatDuration } from '../../config/setting.js';
+import { argument, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
 import { accessOf, folderSetting, nameArgument, openStore, reachSetting } from './common.js';
+import { defineFolderCommand } from './folder-flags.js';
 
 const validMinMs = 1_000;
 const validMaxMs = 7 * 24 * 3_600_000;
 const validDefaultMs = 3_600_000;
 
-export const authEnrolCommand = defineCommand({
+export const authEnrolCommand = defineFolderCommand({
   path: ['auth', 'enrol'],
   summary: 'Create a token with which a router can enrol, once',
   description:
@@ -52,7 +52,7 @@ export const authEnrolCommand = defineCommand({
       group: 'Options',
       describe: 'NATS servers that the router is to use',
       defaultText: 'its leaf node, else --nats',
-      schema: z.union([z.undefined(), list(anyText)]),
+      schema: reachSetting.schema,
     }),
     yes: yesSetting,
   },
@@ -66,10 +66,11 @@ export const authEnrolCommand = defineCommand({
     const { key, told } = await out.during('Recording the token', createToken(access, given.name, expiresAt));
     const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(given.name));
     const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
+    const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))];
     const token = encodeToken({
       cluster: deployment.cluster,
       router: given.name,
-      servers: [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))],
+      servers,
       ...key,
       authority: readFileSync(store.authorityFile, 'utf8'),
       expiresAt,
@@ -79,7 +80,8 @@ export const authEnrolCommand = defineCommand({
       return;
     }
     out.print(token);
-    out.note(`Good once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+    out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+    out.note(`The router will connect to ${servers.join(', ')}; --router-nats names other addresses.`);
     if (!isOperatorMode(deployment) && !reloadsAll(store, deployment))
       out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
     out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
@@ -100,7 +102,7 @@ async function createToken(
   return { key: { seed }, told: await reload(access.store, changed) };
 }
 
-export const authServeCommand = defineCommand({
+export const authServeCommand = defineFolderCommand({
   path: ['auth', 'serve'],
   summary: 'Accept the enrolments of routers, with static keys',
   description:

@@ -12,7 +12,7 @@ import { anyText, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
-import { defineCommand, usageError } from '../command.js';
+import { usageError } from '../command.js';
 import {
   accessOf,
   appliedLines,
@@ -25,8 +25,9 @@ import {
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
+import { defineFolderCommand } from './folder-flags.js';
 
-export const authAddCommand = defineCommand({
+export const authAddCommand = defineFolderCommand({
   path: ['auth', 'add'],
   summary: 'Let one more controller, router or operator connect',
   description:
@@ -86,7 +87,7 @@ export const authAddCommand = defineCommand({
         ...(isOperator
           ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
           : appliedLines(out, folder, applied, outcome)),
-        ...(seedFile === null ? [] : [`  ${connectionFlags(folder, seedFile)}`]),
+        ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
         ...(jwtFile === undefined ? [] : [`  its JWT, for a creds file with its own seed: ${jwtFile}`]),
       ].join('\n'),
     );
@@ -102,7 +103,7 @@ interface Row {
   readonly publicKey: string;
 }
 
-export const authListCommand = defineCommand({
+export const authListCommand = defineFolderCommand({
   path: ['auth', 'list'],
   summary: 'List who may connect, who no longer may, and which tokens are still unused',
   description: 'In operator mode, the enrolled routers and their tokens are read from the model.',

@@ -3,22 +3,25 @@
  */
 
 import * as z from 'zod';
+import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { keyPathOf } from '../../../auth/access.js';
 import { serverDays } from '../../../auth/certificate.js';
-import { type Deployment, isOperatorMode, type ManagedRole } from '../../../auth/deployment.js';
+import { type Deployment, isOperatorMode, type ManagedRole, registrarName } from '../../../auth/deployment.js';
 import { hostSchema } from '../../../auth/host.js';
 import { operatorMode, type Who, withNewSeed } from '../../../auth/keys.js';
 import { fileNames } from '../../../auth/nats-config.js';
 import { reload } from '../../../auth/reload.js';
 import type { AuthStore, NewDeployment } from '../../../auth/store.js';
+import { readPlan } from '../../../deploy/plan.js';
 import { connectionSettings, setting, yesSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
-import { defineCommand, defineGroup, usageError } from '../command.js';
+import { defineGroup, usageError } from '../command.js';
 import { connectionFlags, done, folderSetting, openStore, pending } from './common.js';
+import { defineFolderCommand, withFolderFlags } from './folder-flags.js';
 
 const hostList = list(text(hostSchema));
 const reloadCommandText =
@@ -40,7 +43,7 @@ export const authGroup = defineGroup({
   ],
 });
 
-export const authInitCommand = defineCommand({
+export const authInitCommand = defineFolderCommand({
   path: ['auth', 'init'],
   summary: 'Create the keys of a deployment, and the configuration of its NATS servers',
   description:
@@ -128,6 +131,7 @@ export const authInitCommand = defineCommand({
   async run({ out }, given) {
     const store = openStore(given.directory);
     if (given.mode === 'operator' && given.reloadCommand !== undefined) throw noReloadInOperatorMode();
+    refuseSharedName([...given.controllers, ...given.operators, registrarName]);
     const wanted = {
       cluster: given.cluster,
       hosts: given.hosts,
@@ -161,26 +165,30 @@ export const authInitCommand = defineCommand({
       return;
     }
     const [controller, operator] = [given.controllers[0] ?? '', given.operators[0] ?? ''];
-    const flagsOf = (role: ManagedRole, name: string): string =>
-      connectionFlags(access, keyPathOf(access, { role, name }));
-    const isOperator = isOperatorMode(deployment);
-    const signing = isOperator
-      ? ` --router-signing-key-file ${shellWord(`${store.directory}/signing/router.seed`)}`
-      : '';
-    const hasHostFolders = isOperator && deployment.hosts.length > 1;
+    const flagsOf = (role: ManagedRole, name: string): string => connectionFlags(access, { role, name });
+    const hasHostFolders = isOperatorMode(deployment) && deployment.hosts.length > 1;
     out.print(
       [
         done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
         `  the NATS server   nats-server -c ${shellWord(configuration)}`,
         ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
-        `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}${signing}`,
-        `  an operator       quorate console --as ${operator} ${flagsOf('operator', operator)}`,
+        `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}`,
+        `  an operator       quorate console ${flagsOf('operator', operator)}`,
         `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
         out.style('dim', `  Keep ${store.directory} where nobody else can read it: it gives full access.`),
       ].join('\n'),
     );
   },
 });
+
+/** Runs before the folder is created, because a half-made folder would refuse the corrected command. */
+function refuseSharedName(names: readonly string[]): void {
+  const twice = names.find((name, place) => names.indexOf(name) < place);
+  if (twice === undefined) return;
+  throw new QuorateError('already-exists', `the name ${twice} would be used twice`, {
+    remedy: `Give each controller and operator its own name; ${registrarName} is reserved.`,
+  });
+}
 
 /** Returns the folders for the NATS hosts. */
 async function create(
@@ -204,7 +212,7 @@ async function create(
 const noReloadInOperatorMode = () =>
   usageError('in operator mode, no change of keys reloads a server', 'Leave out --reload-command.');
 
-export const authSetCommand = defineCommand({
+export const authSetCommand = defineFolderCommand({
   path: ['auth', 'set'],
   summary: 'Set the command that reloads the NATS servers, with static keys',
   description:
@@ -241,11 +249,14 @@ export const authSetCommand = defineCommand({
     });
     const now = reloadCommand === null ? 'the nats-server of this machine gets a signal' : 'the command runs';
     if (out.json) out.printJson({ reloadCommand });
-    else out.print(`${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push`);
+    else
+      out.print(
+        `${done(out, `after each change, ${now}`)}\n  to try it: ${withFolderFlags('quorate auth push', given)}`,
+      );
   },
 });
 
-export const authCertificateCommand = defineCommand({
+export const authCertificateCommand = defineFolderCommand({
   path: ['auth', 'certificate'],
   summary: 'Make a new certificate for the NATS servers',
   description: `Each is valid for ${serverDays} days. The authority stays, so no client notices; with --nats-host the names and addresses of the hosts change too.`,
@@ -265,6 +276,11 @@ export const authCertificateCommand = defineCommand({
   examples: [{ comment: 'Before the old certificate expires', line: 'quorate auth certificate' }],
   async run({ out }, given) {
     const store = openStore(given.directory);
+    if (given.hosts !== undefined && readPlan(store) !== null)
+      throw usageError(
+        'the hosts of a planned deployment come from its plan',
+        'Change them with `quorate deploy add HOST` and `quorate deploy remove ID`; in Kubernetes, with `quorate deploy plan --external-hosts HOST`.',
+      );
     const now = Date.now();
     const deployment = await store.change(now, (held) => {
       const changed = { ...held, hosts: given.hosts ?? held.hosts };
@@ -299,7 +315,14 @@ async function renewForEachHost(
   const folders = (await operatorMode()).renewCertificates(store, now);
   const isPlanned = trust?.natsFolder === undefined;
   const sentence = [
-    ...(isPlanned ? ['run `quorate deploy plan` again, and install the new bundles, which hold new certificates'] : []),
+    ...(isPlanned
+      ? [
+          withFolderFlags(
+            'run `quorate deploy plan` again, and install the new bundles, which hold new certificates',
+            store,
+          ),
+        ]
+      : []),
     ...(folders.length === 0
       ? []
       : [`copy ${certificateFileNames.join(' and ')} from each of these folders to its host, and reload its server`]),

@@ -8,6 +8,7 @@ import type { SettingTable, SettingValues } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
 import type { CommandContext, ExitCode } from '../command.js';
+import { adviceFor } from './common.js';
 
 export const keyCheckSettings = {
   dryRun: dryRunSetting('Run the checks, and change nothing'),
@@ -25,9 +26,10 @@ export interface KeyChecks {
   readonly findings: readonly Finding[];
 }
 
-function linesOf({ out }: CommandContext, { deployment }: Access, { title, findings }: KeyChecks): readonly string[] {
-  const checks = findings.length === 0 ? [] : ['', 'Checks', ...findingLines(out, findings), ''];
-  return [`${out.style('bold', title)} in cluster ${deployment.cluster}`, ...checks];
+function linesOf({ out }: CommandContext, access: Access, { title, findings }: KeyChecks): readonly string[] {
+  const shown = findings.map((each) => ({ ...each, remedy: adviceFor(access, each.remedy) }));
+  const checks = findings.length === 0 ? [] : ['', 'Checks', ...findingLines(out, shown), ''];
+  return [`${out.style('bold', title)} in cluster ${access.deployment.cluster}`, ...checks];
 }
 
 export function showDryRun(context: CommandContext, access: Access, checks: KeyChecks): ExitCode {

@@ -11,14 +11,15 @@ import { fileNames } from '../../../auth/nats-config.js';
 import { setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
-import { argument, defineCommand, type ExitCode, usageError } from '../command.js';
+import { argument, type ExitCode, usageError } from '../command.js';
 import { accessOf, appliedLines, done, exitCodeOf, folderSetting, reachSetting } from './common.js';
+import { defineFolderCommand, withFolderFlags } from './folder-flags.js';
 
 const defaultFolder = '/etc/quorate/leaf';
 const defaultStateFolder = '/var/lib/quorate-leaf';
 const defaultPort = 4222;
 
-export const authLeafCommand = defineCommand({
+export const authLeafCommand = defineFolderCommand({
   path: ['auth', 'leaf'],
   summary: 'Create the configuration of a NATS leaf node for some routers',
   description:
@@ -63,16 +64,16 @@ export const authLeafCommand = defineCommand({
       placeholder: 'DIR',
       group: 'Options',
       describe: 'Where the folder will be on that host',
-      defaultText: defaultFolder,
-      schema: path.default(defaultFolder),
+      defaultText: `as before, or ${defaultFolder}`,
+      schema: path.optional(),
     }),
     stateFolder: setting({
       flag: 'state-folder',
       placeholder: 'DIR',
       group: 'Options',
       describe: 'Where its server keeps the revocations',
-      defaultText: defaultStateFolder,
-      schema: path.default(defaultStateFolder),
+      defaultText: `as before, or ${defaultStateFolder}`,
+      schema: path.optional(),
     }),
     dropOld: setting({
       flag: 'drop-old',
@@ -96,7 +97,14 @@ export const authLeafCommand = defineCommand({
     if (host === undefined || routers === undefined)
       throw usageError('a new leaf node needs --host and --routers', 'Give its address, and the ids of its routers.');
     const port = given.port ?? before?.port ?? defaultPort;
-    const wanted = { ...given, host, port, routers: [...new Set(routers)] };
+    const wanted = {
+      name,
+      host,
+      port,
+      routers: [...new Set(routers)],
+      folder: given.folder ?? before?.folder ?? defaultFolder,
+      stateFolder: given.stateFolder ?? before?.stateFolder ?? defaultStateFolder,
+    };
     const leaf = await createLeaf(access.store, wanted, Date.now());
     const folder = leafFolder(access.store, name);
     if (out.json) out.printJson({ name, host, port, routers: leaf.routers, folder });
@@ -104,8 +112,10 @@ export const authLeafCommand = defineCommand({
       out.print(
         [
           done(out, `${folder} holds the leaf node ${name}, for ${listed(leaf.routers)}`),
-          `  copy it to ${given.folder} on ${host}, and there: nats-server -c ${shellWord(`${given.folder}/${fileNames.server}`)}`,
-          ...(before === undefined ? [] : [`  then: quorate auth leaf ${name} --drop-old`]),
+          `  copy its files into ${wanted.folder} on ${host}, and there: nats-server -c ${shellWord(`${wanted.folder}/${fileNames.server}`)}`,
+          ...(before === undefined
+            ? []
+            : [`  once it runs from the new files: ${withFolderFlags(`quorate auth leaf ${name} --drop-old`, given)}`]),
         ].join('\n'),
       );
     return 0;

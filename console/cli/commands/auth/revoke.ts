@@ -6,15 +6,23 @@ import { plural } from '../../../../messaging/text/words.js';
 import type { Access } from '../../../auth/access.js';
 import { keyLossFindings } from '../../../auth/controller-checks.js';
 import { askControllers } from '../../../auth/controllers.js';
-import { type Deployment, isOperatorMode, known, managedRoles, withRevocation } from '../../../auth/deployment.js';
-import { operatorMode, type Revoked, revokeKeys, wasRevoked } from '../../../auth/keys.js';
+import {
+  type Deployment,
+  isOperatorMode,
+  known,
+  managedRoles,
+  wasRevoked,
+  withRevocation,
+} from '../../../auth/deployment.js';
+import { operatorMode, type Revoked, revokeKeys } from '../../../auth/keys.js';
 import { changeAndReload } from '../../../auth/reload.js';
 import { yesSetting } from '../../config/common.js';
 import { choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
-import { argument, defineCommand, type ExitCode } from '../command.js';
+import { argument, type ExitCode } from '../command.js';
 import {
   accessOf,
+  adviceFor,
   appliedLines,
   exitCodeOf,
   folderSetting,
@@ -22,12 +30,14 @@ import {
   pending,
   reachSetting,
   refuseWithoutEffect,
+  remainingAccess,
 } from './common.js';
+import { defineFolderCommand } from './folder-flags.js';
 import { keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
 
 const revocable = [...managedRoles, 'leaf'] as const;
 
-export const authRevokeCommand = defineCommand({
+export const authRevokeCommand = defineFolderCommand({
   path: ['auth', 'revoke'],
   summary: 'Stop a controller, router, operator or leaf node from connecting',
   description:
@@ -65,12 +75,9 @@ export const authRevokeCommand = defineCommand({
 async function findingsOf(access: Access, role: (typeof revocable)[number], id: string): Promise<readonly Finding[]> {
   const { deployment } = access;
   // In operator mode, routers are known to the model, and a revocation can be repeated.
-  if (
-    role === 'leaf' ||
-    (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name: id })))
-  )
-    return [];
-  known(deployment, role, id);
+  if (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name: id }))) return [];
+  if (role === 'leaf') (await operatorMode()).knownLeaf(deployment, id);
+  else known(deployment, role, id);
   if (role !== 'controller') return [];
   const remedy = `Remove it first: \`quorate members remove ${id}\`.`;
   return keyLossFindings({ ...(await askControllers(access, id)), id, remedy });
@@ -79,11 +86,11 @@ async function findingsOf(access: Access, role: (typeof revocable)[number], id: 
 async function revokeLeaf(access: Access, name: string, now: number): Promise<Revoked> {
   const { knownLeaf, leafFolder, push, withLeaf } = await operatorMode();
   const change = (held: Deployment) => {
+    if (wasRevoked(held, { role: 'leaf', name })) return { deployment: held, keys: [] };
     const { linkKey, previousKeys } = knownLeaf(held, name);
     const revocation = { role: 'leaf', name, publicKey: linkKey, revokedAt: now } as const;
     return { deployment: withRevocation(withLeaf(held, name, null), revocation), keys: [linkKey, ...previousKeys] };
   };
-  knownLeaf(access.deployment, name);
   const applied = await push(access, { change }, now);
   rmSync(leafFolder(access.store, name), { recursive: true, force: true });
   return { ...applied, marked: null };
@@ -103,7 +110,7 @@ function report(
   const isIncomplete = isUntold && isOperatorMode(access.deployment);
   const seen = isIncomplete && applied.seen === true ? null : applied.seen;
   const code = exitCodeOf(access, { ...applied, seen });
-  const again = role === 'leaf' ? undefined : `quorate auth revoke ${role} ${name}`;
+  const again = adviceFor(access, `quorate auth revoke ${role} ${name}`);
   if (out.json) {
     out.printJson({ role, name, ...applied, seen, model: isUntold ? 'not-told' : marked });
     return code;
@@ -125,14 +132,15 @@ function report(
       : []),
   ];
   out.print(lines.join('\n'));
+  if (role === 'controller' && isOperatorMode(access.deployment)) out.note(remainingAccess);
   return code;
 }
 
-export const authPushCommand = defineCommand({
+export const authPushCommand = defineFolderCommand({
   path: ['auth', 'push'],
   summary: 'Bring the NATS servers up to date with the folder, and test each',
   description:
-    'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+    'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was away, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
   settings: { directory: folderSetting, servers: reachSetting, yes: yesSetting },
   examples: [{ comment: 'After routers have rotated their keys, or a leaf node was away', line: 'quorate auth push' }],
   async run({ out }, given) {
@@ -153,11 +161,13 @@ export const authPushCommand = defineCommand({
             pending: 'not every NATS server is known to be up to date',
           }),
           ...(isUnread
-            ? [`  ${pending(out, `the keys that routers have replaced are not known: ${replaced.message}`)}`]
+            ? [
+                `  ${pending(out, `keys that routers have replaced may still work, because the controllers did not list them: ${replaced.message}`)}`,
+              ]
             : []),
           ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
         ].join('\n'),
       );
-    return exitCodeOf(access, applied);
+    return isUnread ? 1 : exitCodeOf(access, applied);
   },
 });

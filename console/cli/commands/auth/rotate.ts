@@ -14,9 +14,10 @@ import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../auth/ke
 import { setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
-import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
+import { type CommandContext, type ExitCode, usageError } from '../command.js';
 import {
   accessOf,
+  adviceFor,
   appliedLines,
   done,
   exitCodeOf,
@@ -26,11 +27,12 @@ import {
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
+import { defineFolderCommand } from './folder-flags.js';
 import { type KeyCheckSettings, keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
 
 type Given = KeyCheckSettings & Who & { readonly keepOld: boolean; readonly dropOld: boolean };
 
-export const authRotateCommand = defineCommand({
+export const authRotateCommand = defineFolderCommand({
   path: ['auth', 'rotate'],
   summary: 'Give a controller, router or operator a new key',
   description:
@@ -131,7 +133,11 @@ function expectedFindings(access: Access, given: Given, facts: ControllerFacts):
   const endsInUse = given.dropOld
     ? previousKey !== null && keyInFile(facts) !== publicKey
     : !given.keepOld && !storesItsKey(access, facts);
-  return endsInUse ? lossFindings(access, name, facts) : [ok('new-key-first', `${name} is never without a valid key.`)];
+  // A third key ends one of the two that an unfinished rotation has left.
+  const endsUnknown = previousKey !== null && ![publicKey, previousKey].includes(keyInFile(facts) ?? '');
+  return endsInUse || endsUnknown
+    ? lossFindings(access, name, facts)
+    : [ok('new-key-first', `${name} is never without a valid key.`)];
 }
 
 /** Moves the controller to the newer of its two keys, or else has the checks decide whether the older one may end. */
@@ -228,7 +234,7 @@ function report(out: Output, access: Access, given: Given, applied: Applied): Ex
   out.print(
     [
       ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
-      ...(keepOld ? [`  then: quorate auth rotate ${who} --drop-old`] : []),
+      ...(keepOld ? [`  then: ${adviceFor(access, `quorate auth rotate ${who} --drop-old`)}`] : []),
     ].join('\n'),
   );
   return code;

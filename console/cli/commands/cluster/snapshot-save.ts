@@ -5,19 +5,19 @@ import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { newRequestId, nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { isReadOnly } from '../../../read-only.js';
 import { clientSettings, setting } from '../../config/common.js';
-import { anyText, onOff, text } from '../../config/setting.js';
+import { anyText, onOff } from '../../config/setting.js';
 import { ProgressLine } from '../../output/progress.js';
 import { argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { type ClientSettings, withSession } from '../session.js';
 import { readCluster } from './cluster-view.js';
-import { wholeFileMaxMs } from './snapshot.js';
+import { nodeSetting, wholeFileMaxMs } from './snapshot.js';
 
 export const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
@@ -34,15 +34,7 @@ export const snapshotSaveCommand = defineCommand({
     }),
   },
   settings: {
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'controller',
-      describe: 'The controller that writes it',
-      defaultText: 'the leader',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('The controller that writes it', 'the leader'),
     force: setting({ flag: 'force', group: 'Options', describe: 'Replace FILE if it exists', schema: onOff }),
     ...clientSettings,
   },

@@ -20,6 +20,17 @@ import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 /** A million entities take half a minute to write, and as long to read. */
 export const wholeFileMaxMs = 300_000;
 
+export const nodeSetting = (describe: string, defaultText: string) =>
+  setting({
+    flag: 'node',
+    placeholder: 'ID',
+    group: 'Options',
+    completes: 'controller',
+    describe,
+    defaultText,
+    schema: text(nodeIdSchema).optional(),
+  });
+
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
   summary: 'Write the model to one file, and examine such files',
@@ -36,15 +47,7 @@ export const snapshotCreateCommand = defineCommand({
     'The controller writes the file to its own disk while it keeps serving. The file holds the model, its position in the history, and checksums.',
   changes: always,
   settings: {
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'controller',
-      describe: 'The controller that writes it',
-      defaultText: 'the leader',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('The controller that writes it', 'the leader'),
     name: setting({
       flag: 'name',
       placeholder: 'FILE',
@@ -93,15 +96,7 @@ export const snapshotListCommand = defineCommand({
   description:
     'Lists the files in each backup directory of each controller that answers, newest first. A directory shared by several controllers is listed once. For files elsewhere, use `quorate snapshot inspect FILE`. Exit code 1 if a file cannot be read, or a controller did not answer.',
   settings: {
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'controller',
-      describe: 'Only those on this controller',
-      defaultText: 'all that are heard',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('Only those on this controller', 'all that are heard'),
     watch: watchSetting,
     ...clientSettings,
   },
@@ -164,15 +159,7 @@ export const snapshotVerifyCommand = defineCommand({
     }),
   },
   settings: {
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'controller',
-      describe: 'The controller that has the file',
-      defaultText: 'none: a local file',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('The controller that has the file', 'none: a local file'),
     ...clientSettings,
   },
   examples: [

@@ -1,10 +1,12 @@
 /** What the commands of `quorate deploy` share on the operator's machine: the context, and the commands that they print. */
 import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { isLoopback } from '../../../../messaging/nats/security.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { isUnicast } from '../../../auth/host.js';
 import type { AuthStore } from '../../../auth/store.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
-import type { CommandContext } from '../command.js';
+import { type CommandContext, usageError } from '../command.js';
 
 export const admin = { role: 'operator', name: 'admin', access: 'admin' } as const;
 
@@ -32,6 +34,16 @@ export function keepContext({ env }: Environment, store: AuthStore, servers: rea
   const known = readContexts(path).byName[cluster] ?? fresh;
   const current = storeContext(path, cluster, isOfStore(known, store) ? { ...known, nats: servers } : known);
   return current === cluster ? '' : ` --context ${cluster}`;
+}
+
+/** @throws QuorateError `usage` if the hosts of a cluster could not reach each other at these addresses. */
+export function refuseUnreachable(addresses: readonly string[]): void {
+  const unreachable = addresses.find((each) => !isUnicast(each) || (addresses.length > 1 && isLoopback(each)));
+  if (unreachable === undefined) return;
+  throw usageError(
+    `other machines cannot reach a host at ${unreachable}`,
+    'Give its address in your network. `quorate demo` runs a cluster on one machine.',
+  );
 }
 
 /** Relative, if it is below the working directory. */

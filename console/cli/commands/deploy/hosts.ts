@@ -1,10 +1,10 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { isLoopback } from '../../../../messaging/nats/security.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { accessTo } from '../../../auth/access.js';
+import { accessTo, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
 import { serversIn, testedSentence } from '../../../auth/effect.js';
 import { hostSchema } from '../../../auth/host.js';
@@ -15,20 +15,13 @@ import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config
 import { onOff, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
-import { done, folderSetting, openStore } from '../auth/common.js';
-import {
-  always,
-  argument,
-  type CommandContext,
-  defineCommand,
-  type ExitCode,
-  inTarget,
-  usageError,
-} from '../command.js';
+import { done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
+import { defineFolderCommand } from '../auth/folder-flags.js';
+import { always, argument, type CommandContext, type ExitCode, inTarget, usageError } from '../command.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings, runOperation } from '../operations/operation-flow.js';
 import { type Session, withSession } from '../session.js';
-import { installLines, keepContext } from './common.js';
+import { installLines, keepContext, refuseUnreachable } from './common.js';
 
 const shared = {
   directory: folderSetting,
@@ -43,11 +36,11 @@ type Given = SettingValues<typeof shared>;
 const bundles = () => import('../../../deploy/write-bundles.js');
 const lookEveryMs = 200;
 
-export const deployAddCommand = defineCommand({
+export const deployAddCommand = defineFolderCommand({
   path: ['deploy', 'add'],
   summary: 'Add a host to a planned cluster, or replace one',
   description:
-    'Writes the bundle of the new host, and waits while you install it there. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
+    'Writes the bundle of the new host, and installs it there with --ssh, or waits while you do. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
   changes: always,
   args: {
     address: argument({
@@ -74,6 +67,14 @@ export const deployAddCommand = defineCommand({
       describe: 'The controller whose place the new one takes; the new host may have its address',
       schema: text(nodeIdSchema).optional(),
     }),
+    sshUser: setting({
+      flag: 'ssh',
+      placeholder: 'USER',
+      group: 'Options',
+      describe: 'Install the bundle through ssh, as root or as a user who may use sudo without a password',
+      defaultText: 'you install it',
+      schema: text(z.string().regex(/^\w[\w.-]*$/, 'is not the name of a user, such as root')).optional(),
+    }),
     noWait: setting({
       flag: 'no-wait',
       group: 'Options',
@@ -83,18 +84,16 @@ export const deployAddCommand = defineCommand({
     ...shared,
   },
   examples: [
-    { comment: 'A fourth host', line: 'quorate deploy add 10.0.0.4' },
+    { comment: 'A fourth host', line: 'quorate deploy add 10.0.0.4 --ssh root' },
     { comment: 'In place of a host that is lost', line: 'quorate deploy add 10.0.0.4 --replaces ctrl3' },
   ],
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);
     const { plan, host } = withHost(readHostsPlan(store), given, store.read());
-    if (isLoopback(host.address) || plan.hosts.some(({ address }) => isLoopback(address)))
-      throw usageError(
-        'hosts cannot reach each other at a loopback address',
-        'Plan with their addresses in your network.',
-      );
+    refuseUnreachable(plan.hosts.map(({ address }) => address));
+    if (given.noWait && given.sshUser !== undefined)
+      throw usageError('--ssh and --no-wait contradict each other', 'Give one of them.');
     const waits = !given.noWait && !given.dryRun;
     if (waits) await refuseBeforeWaiting(context, given, store, host);
     const { adoptPlan, bundleFileOf, writeBundle } = await bundles();
@@ -108,7 +107,8 @@ export const deployAddCommand = defineCommand({
     }
     const what = `the bundle of ${host.id}${host.replaces === undefined ? '' : `, which replaces ${host.replaces}`}`;
     const head = given.dryRun ? `Nothing was written (--dry-run). It would write ${what}` : done(out, `Wrote ${what}`);
-    if (!out.json) out.print([`${head}. Install it as root:`, ...installLines(host.address, bundle)].join('\n'));
+    const byHand = [`${head}. Install it as root:`, ...installLines(host.address, bundle)];
+    if (!out.json) out.print(given.sshUser === undefined ? byHand.join('\n') : head);
     const code = waits ? await join(context, given, store, host) : 0;
     if (given.noWait) out.note('Then run this command again without --no-wait, to make it a member.');
     if (out.json) out.printJson({ id: host.id, address: host.address, bundle, joined: waits && code === 0 });
@@ -153,8 +153,18 @@ function memberIds(context: CommandContext, given: Given): Promise<readonly stri
   );
 }
 
-async function join(context: CommandContext, given: Given, store: AuthStore, host: PlannedHost): Promise<ExitCode> {
+async function join(
+  context: CommandContext,
+  given: Given & { readonly sshUser: string | undefined },
+  store: AuthStore,
+  host: PlannedHost,
+): Promise<ExitCode> {
   if (!(await memberIds(context, given)).includes(host.id)) {
+    if (given.sshUser !== undefined) {
+      const { installThroughSsh } = await import('../../../deploy/ssh.js');
+      const bundle = (await bundles()).bundleFileOf(store, host.id);
+      await installThroughSsh({ user: given.sshUser, address: host.address, bundle }, context);
+    }
     await withSession(context, given, (session) =>
       context.out.during(
         `Waiting for ${host.id} to start on ${host.address}`,
@@ -164,13 +174,15 @@ async function join(context: CommandContext, given: Given, store: AuthStore, hos
     const code = await runWorkflow(context, given, workflowOf(host));
     if (code !== 0) return code;
   }
-  keepContext(context, store, serversOf(store.read()));
-  if (host.replaces === undefined) return 0;
+  if (host.replaces === undefined) {
+    if (detourOf(given, store) === undefined) keepContext(context, store, serversOf(store.read()));
+    return 0;
+  }
   if ((await memberIds(context, given)).includes(host.replaces))
     throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} still is one too`, {
       remedy: `Run \`quorate deploy remove ${host.replaces}\`.`,
     });
-  return retire(context, store, host.replaces);
+  return retire(context, given, store, host.replaces);
 }
 
 async function untilHeard({ client }: Session, id: string, signal: AbortSignal): Promise<void> {
@@ -191,18 +203,28 @@ function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowPa
   return runOperation(json ? { ...context, out: silent } : context, settings, workflow);
 }
 
-/** Takes a controller that is no member out of the plan, and revokes its key. Can be repeated. */
-async function retire(context: CommandContext, store: AuthStore, id: string): Promise<ExitCode> {
+/** The servers that the operator has named, if they are not the planned hosts, as with a tunnel. */
+function detourOf({ nats }: Given, store: AuthStore): readonly string[] | undefined {
+  const hosts = readHostsPlan(store).hosts.map(({ address }) => address);
+  return isDetour(nats, { hosts, port: store.read().port }) ? nats : undefined;
+}
+
+/** Revokes the key of a controller that is not a member, and takes its host out of the plan. */
+async function retire(context: CommandContext, given: Given, store: AuthStore, id: string): Promise<ExitCode> {
   const { out } = context;
-  // First, so that the revocation does not wait for the NATS server of this host.
-  await (await bundles()).adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
-  keepContext(context, store, serversOf(store.read()));
-  const revoking = revokeKeys(accessTo(store, undefined), { role: 'controller', name: id }, Date.now());
+  const { adoptHosts, adoptPlan } = await bundles();
+  const detour = detourOf(given, store);
+  // The revocation must not wait for the NATS server of this host.
+  await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
+  const revoking = revokeKeys(accessTo(store, detour), { role: 'controller', name: id }, Date.now());
   const revoked = await out.during(`Revoking the key of ${id}`, revoking);
+  // The plan changes last, so that an interrupted command still finds the host when it is repeated.
+  await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
+  if (detour === undefined) keepContext(context, store, serversOf(store.read()));
   if (serversIn(revoked, 'applied').length < revoked.servers.length || revoked.servers.length === 0)
     throw new QuorateError(
       'operation-failed',
-      `${id} is no member, but its key may still work: ${testedSentence(revoked)}`,
+      `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,
       {
         remedy: `When all NATS servers run, repeat the revocation: \`quorate auth revoke controller ${id}\`.`,
       },
@@ -211,10 +233,11 @@ async function retire(context: CommandContext, store: AuthStore, id: string): Pr
   out.note(
     `If the host of ${id} still runs, stop its services there: systemctl disable --now quorate-controller quorate-nats`,
   );
+  out.note(remainingAccess);
   return 0;
 }
 
-export const deployRemoveCommand = defineCommand({
+export const deployRemoveCommand = defineFolderCommand({
   path: ['deploy', 'remove'],
   summary: 'Remove a host from a planned cluster, and revoke its key',
   description:
@@ -240,12 +263,12 @@ export const deployRemoveCommand = defineCommand({
     const { id, address } = plannedHost(readHostsPlan(store), given.id);
     refuseOtherCluster(context, given, store);
     const isMember = (await memberIds(context, given)).includes(id);
-    const purpose = `revoke the key of ${id} on ${address}, which is no member`;
+    const purpose = `revoke the key of ${id} on ${address}, which is not a member`;
     let code: ExitCode = 0;
     if (isMember) code = await runWorkflow(context, given, { workflow: 'remove', node: id });
     else if (!given.dryRun) await confirm(out, { word: id, purpose, yes: given.yes, signal });
     else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
-    if (code === 0 && !given.dryRun) code = await retire(context, store, id);
+    if (code === 0 && !given.dryRun) code = await retire(context, given, store, id);
     if (out.json) out.printJson({ id, address, removed: code === 0 && !given.dryRun });
     return code;
   },

@@ -3,18 +3,18 @@ import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { fail } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { readTextFile } from '../../../../messaging/text/text-file.js';
+import { configuredRouter } from '../../../auth/router-config.js';
 import type { Change } from '../../../deploy/changes.js';
 import * as at from '../../../deploy/layout.js';
-import { parseYaml } from '../../../typed-yaml.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { hostConfigPaths } from '../../config/file.js';
-import { anyText, durationMs, onOff, path } from '../../config/setting.js';
+import { durationMs, onOff, path } from '../../config/setting.js';
 import { findingLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { done } from '../auth/common.js';
-import { argument, defineCommand, usageError } from '../command.js';
+import { argument, defineCommand } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { givenToken, tokenSettings } from '../routers/given-token.js';
 
 const shared = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
@@ -56,6 +56,13 @@ export const deployInstallCommand = defineCommand({
     }),
   },
   settings: {
+    newKeys: setting({
+      flag: 'new-keys',
+      group: 'Options',
+      describe:
+        'Accept a bundle of a new deployment for the same cluster and controller: the keys are replaced, and the data stays',
+      schema: onOff,
+    }),
     behindNat: setting({
       flag: 'behind-nat',
       group: 'Options',
@@ -82,7 +89,7 @@ export const deployInstallCommand = defineCommand({
     report.check([
       ...host.natsProgramFindings(natsProgram),
       ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
-      host.occupancyFinding(bundle, host.readOccupancy()),
+      host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
       ...(await host.portFindings(bundle)),
     ]);
     const nats = host.natsService(bundle, natsProgram ?? '');
@@ -100,33 +107,13 @@ export const deployRouterCommand = defineCommand({
   summary: 'Enrol this machine as a router, and run the reference router as a service',
   description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. It can be run again with the same token.`,
   settings: {
-    token: setting({
-      flag: 'token',
-      env: 'QUORATE_ENROL_TOKEN',
-      placeholder: 'TOKEN',
-      group: 'Options',
-      describe: 'The token that `quorate auth enrol router NAME` printed',
-      schema: anyText.optional(),
-    }),
-    tokenFrom: setting({
-      flag: 'token-from',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
-      describe: 'File that holds the token, - for standard input',
-      schema: path.optional(),
-    }),
+    ...tokenSettings,
     ...shared,
   },
   examples: [{ comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' }],
   async run({ out, signal }, given) {
-    if ((given.token === undefined) === (given.tokenFrom === undefined))
-      throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');
-    const [{ decodeToken }, { enrol }] = await Promise.all([
-      import('../../../auth/token.js'),
-      import('../../../auth/enrol.js'),
-    ]);
-    const token = decodeToken(given.token ?? (await readGiven(given.tokenFrom ?? '')));
+    const token = await givenToken(given);
+    const { enrol } = await import('../../../auth/enrol.js');
     const host = await installer();
     const report = new Report(out, token.router, given.dryRun);
     report.check([...host.systemFindings(), ...otherRouterFindings(token)]);
@@ -137,12 +124,9 @@ export const deployRouterCommand = defineCommand({
       if (existsSync(at.routerFolder))
         host.run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
     };
-    const enrolled = given.dryRun
-      ? null
-      : await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
+    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
     report.apply([{ title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
-    const config = enrolled === null ? `router: { id: "${token.router}" }` : readTextFile(enrolled.configFile);
-    report.apply(host.changesFor([host.routerService(config)]));
+    report.apply(host.changesFor([host.routerService(token)]));
     const patience = { timeoutMs: given.timeoutMs, signal };
     await report.end(() => out.during(`Waiting for ${token.router}`, host.awaitRouter(token.router, patience)));
   },
@@ -151,8 +135,8 @@ export const deployRouterCommand = defineCommand({
 function otherRouterFindings(token: { readonly cluster: string; readonly router: string }): readonly Finding[] {
   const file = hostConfigPaths.router;
   if (!existsSync(file)) return [];
-  const held: { cluster?: unknown; router?: { id?: unknown } } = Object(parseYaml(readTextFile(file), { texts: true }));
-  if (held.cluster === token.cluster && held.router?.id === token.router) return [];
+  const { cluster, id } = configuredRouter(file);
+  if (cluster === token.cluster && id === token.router) return [];
   return [
     fail(
       'installed',

@@ -3,9 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { isLoopback } from '../../../../messaging/nats/security.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { identityOf, serversOf } from '../../../auth/deployment.js';
+import { identityOf, serversOf, wasRevoked } from '../../../auth/deployment.js';
 import { hostSchema } from '../../../auth/host.js';
 import type { AuthStore } from '../../../auth/store.js';
 import {
@@ -22,8 +21,9 @@ import { plural } from '../../../presentation/format.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';
 import { done, folderSetting, openStore } from '../auth/common.js';
-import { type CommandContext, defineCommand, defineGroup, usageError } from '../command.js';
-import { admin, installLines, keepContext, refuseForeignContext, shortPath } from './common.js';
+import { defineFolderCommand, withFolderFlags } from '../auth/folder-flags.js';
+import { type CommandContext, defineGroup, usageError } from '../command.js';
+import { admin, installLines, keepContext, refuseForeignContext, refuseUnreachable, shortPath } from './common.js';
 
 export const deployGroup = defineGroup({
   path: ['deploy'],
@@ -110,7 +110,7 @@ const settings = {
 } as const;
 type Given = SettingValues<typeof settings>;
 
-export const deployPlanCommand = defineCommand({
+export const deployPlanCommand = defineFolderCommand({
   path: ['deploy', 'plan'],
   summary: 'Plan a cluster: its keys, a bundle for each host, and your context',
   description:
@@ -189,23 +189,14 @@ function planOf(stored: Plan | null, given: Given): Plan {
 function checkedHosts(hosts: readonly string[] | undefined): readonly string[] {
   if (hosts === undefined)
     throw usageError('--hosts is missing', 'Give the addresses of three hosts, or --kubernetes.');
-  const twice = hosts.find(
-    (host, place) => hosts.findIndex((each) => each.toLowerCase() === host.toLowerCase()) < place,
-  );
+  const twice = hosts.find((host, place) => hosts.indexOf(host) < place);
   if (twice !== undefined) throw usageError(`--hosts names ${twice} twice`, 'Each controller needs a host of its own.');
   if (hosts.length > votersMax)
     throw usageError(
       `--hosts names ${hosts.length} hosts; a cluster has at most ${votersMax} voters`,
       'Three or five are usual.',
     );
-  const unreachable = hosts.find(
-    (host) => host === '0.0.0.0' || host === '::' || (hosts.length > 1 && isLoopback(host)),
-  );
-  if (unreachable !== undefined)
-    throw usageError(
-      `other machines cannot reach a host at ${unreachable}`,
-      'Give its address in your network. `quorate demo` runs a cluster on one machine.',
-    );
+  refuseUnreachable(hosts);
   return hosts;
 }
 
@@ -248,8 +239,8 @@ async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: 
   writePlan(store, plan);
   if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });
   const deployment = store.read();
-  const wasRevoked = deployment.revoked.some(({ role, name }) => role === admin.role && name === admin.name);
-  if (identityOf(deployment, admin.role, admin.name) === undefined && !wasRevoked) await addIdentity(store, admin, now);
+  if (identityOf(deployment, admin.role, admin.name) === undefined && !wasRevoked(deployment, admin))
+    await addIdentity(store, admin, now);
 }
 
 async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
@@ -262,7 +253,9 @@ async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryR
     hosts.push({ id: host.id, address: host.address, bundle });
   }
   const lines = hosts.flatMap(({ id, address, bundle }) =>
-    bundle === null ? [`  # The key of ${id} is revoked: quorate deploy remove ${id}`] : installLines(address, bundle),
+    bundle === null
+      ? [withFolderFlags(`  # The key of ${id} is revoked: quorate deploy remove ${id}`, store)]
+      : installLines(address, bundle),
   );
   const servers = serversOf({ hosts: addresses, port: defaultPort });
   return {

@@ -6,7 +6,7 @@ import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { listed } from '../../../../messaging/text/words.js';
-import { type Access, accessTo } from '../../../auth/access.js';
+import { type Access, accessTo, isDetour } from '../../../auth/access.js';
 import { identityOf, isOperatorMode } from '../../../auth/deployment.js';
 import type { Applied } from '../../../auth/effect.js';
 import { revokeKeys } from '../../../auth/keys.js';
@@ -19,10 +19,11 @@ import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
 import { appliedLines, done, folderSetting, openStore } from '../auth/common.js';
-import { always, argument, type CommandContext, defineCommand, type ExitCode, inTarget } from '../command.js';
+import { defineFolderCommand } from '../auth/folder-flags.js';
+import { always, argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 
-export const routersRetireCommand = defineCommand({
+export const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
   summary: 'Remove a router for good: its key, its entity, and its presence',
   description:
@@ -96,8 +97,7 @@ function accessFor(directory: string, cluster: string, servers: readonly string[
       `${store.directory} holds the keys of the cluster ${access.deployment.cluster}, not of ${cluster}`,
       { remedy },
     );
-  // Every server must be tested. Only addresses that the folder does not know, such as a tunnel's, replace its own.
-  return servers.every((server) => access.servers.includes(server)) ? access : { ...access, servers };
+  return isDetour(servers, access.deployment) ? { ...access, servers } : access;
 }
 
 async function presenceOf(client: ApiClient, id: string) {

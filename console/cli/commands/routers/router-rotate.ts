@@ -29,11 +29,11 @@ export const routerRotateCommand = defineCommand({
     const connection = await openConnection({ ...own, inbox: subjectsOf(cluster).inbox('router', router) });
     try {
       const exchange = { cluster, router, connection, seed: parseCreds(creds)?.seed ?? '', own };
-      const publicKey = await out.during('Handing in the key', obtainCreds(exchange));
+      const publicKey = await out.during('Submitting the key', obtainCreds(exchange));
       if (out.json) out.printJson({ router, publicKey, credsFile });
       else
         out.print(
-          `${out.style('good', '✔')} router ${router} has a new key, in ${credsFile}\n  to end the old one, on the operator's machine: quorate auth push`,
+          `${out.style('good', '✔')} router ${router} has a new key, in ${credsFile}\n  the old key works until you run, on the operator's machine: quorate auth push`,
         );
     } finally {
       await connection.close();

@@ -1,0 +1,49 @@
+/** The files and settings that an enrolment gives to a router. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { readTextFile } from '../../messaging/text/text-file.js';
+import { withSettings } from '../cli/config/edit.js';
+import { toYaml } from '../presentation/serialize.js';
+import { parseYaml, yamlError } from '../typed-yaml.js';
+import type { EnrolmentToken } from './token.js';
+
+export function routerFilesIn(directory: string) {
+  const at = (name: string): string => join(directory, name);
+  return { seed: at('router.seed'), creds: at('router.creds'), authority: at('ca.pem'), config: at('quorate.yaml') };
+}
+
+/**
+ * The config file of the router that is enrolled in `directory`. Of an existing file, only the connection and the id change.
+ * @throws QuorateError `invalid-config`
+ */
+export function routerConfig(token: EnrolmentToken, directory: string, path: string, present: string | null): string {
+  const { servers: nats, cluster, router: id } = token;
+  const files = routerFilesIn(directory);
+  const key = token.jwt === undefined ? { nkeySeedFile: files.seed } : { credsFile: files.creds };
+  if (present === null)
+    return toYaml({ nats, cluster, ...key, tls: { caFile: files.authority }, router: { id, dataDir: directory } });
+  return withSettings(present, path, {
+    nats,
+    cluster,
+    // NATS accepts one kind of credentials at a time.
+    user: null,
+    passwordFile: null,
+    tokenFile: null,
+    nkeySeedFile: key.nkeySeedFile ?? null,
+    credsFile: key.credsFile ?? null,
+    'tls.caFile': files.authority,
+    'router.id': id,
+    'router.dataDir': path === files.config ? directory : undefined,
+  });
+}
+
+/** The router that a config file names; its fields are undefined if there is no such file. @throws QuorateError `invalid-config` */
+export function configuredRouter(path: string): { readonly cluster: unknown; readonly id: unknown } {
+  const text = existsSync(path) ? readTextFile(path) : '';
+  try {
+    const held: { cluster?: unknown; router?: { id?: unknown } } = Object(parseYaml(text, { texts: true }));
+    return { cluster: held.cluster, id: held.router?.id };
+  } catch (error) {
+    throw yamlError(error, text, path);
+  }
+}

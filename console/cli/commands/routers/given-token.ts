@@ -1,0 +1,34 @@
+/** The two ways to give an enrolment token to a command. */
+import type { EnrolmentToken } from '../../../auth/token.js';
+import { setting } from '../../config/common.js';
+import { anyText, path, type SettingValues } from '../../config/setting.js';
+import { usageError } from '../command.js';
+import { readGiven } from '../given-file.js';
+
+export const tokenSettings = {
+  token: setting({
+    flag: 'token',
+    env: 'QUORATE_ENROL_TOKEN',
+    placeholder: 'TOKEN',
+    group: 'Options',
+    describe:
+      'The token that `quorate auth enrol router NAME` printed; other users of this machine may see it, but it works only once',
+    schema: anyText.optional(),
+  }),
+  tokenFrom: setting({
+    flag: 'token-from',
+    placeholder: 'FILE',
+    group: 'Options',
+    completes: 'file',
+    describe: 'File that holds the token, - for standard input',
+    schema: path.optional(),
+  }),
+} as const;
+
+/** @throws QuorateError `usage`, `invalid-request` */
+export async function givenToken({ token, tokenFrom }: SettingValues<typeof tokenSettings>): Promise<EnrolmentToken> {
+  if ((token === undefined) === (tokenFrom === undefined))
+    throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');
+  const { decodeToken } = await import('../../../auth/token.js');
+  return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
+}
