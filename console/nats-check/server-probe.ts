@@ -63,7 +63,7 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
     return await probeSocket(url, tls, timeoutMs);
   } catch (error) {
     const isFirst = tls?.handshakeFirst === true;
-    // Each side waits for the other if only the server expects TLS first.
+    // Each side waits for the other if only the server expects TLS first, until one of them gives up.
     const mayBeOrder = isFirst
       ? error instanceof Error && /wrong version/.test(error.message)
       : error instanceof Silence;
@@ -144,7 +144,7 @@ async function infoFrom(socket: Socket): Promise<ServerInfo> {
     };
     socket.on('data', onData);
     socket.once('error', reject);
-    socket.once('close', () => reject(new Error('it closed the connection without an answer')));
+    socket.once('close', () => reject(new Silence('it closed the connection without an answer')));
   });
   return infoIn(greeting);
 }

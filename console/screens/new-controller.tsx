@@ -60,6 +60,7 @@ function stepLines(facts: Facts, replaces: string | null, width: number): readon
       ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
       : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
     ...last,
+    ...text('With `--ssh root` in place of `--no-wait`, the first command does all steps.'),
     [],
     ...text(
       'In a cluster that was set up by hand, skip 1 and 2, and start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',

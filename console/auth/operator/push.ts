@@ -44,6 +44,7 @@ const answersApartMs = 50;
 const leavesMaxMs = 3_000;
 const effectMaxMs = 3_000;
 const effectPollMs = 50;
+const awayAttemptsMin = 3;
 /** A push waits this long for its own clock to pass the time of the JWT before it. */
 const clockBehindMaxMs = 5_000;
 
@@ -199,7 +200,9 @@ async function test(
     const probe = await tryKey(access, server, { credsFile: probeFile });
     const valid = probe === 'refused' ? await tryKey(access, server, keyFileOf(access, registrar)) : probe;
     if (probe === 'refused' && valid === 'accepted') return 'applied';
-    if (performance.now() > deadline) return valid === 'away' ? 'away' : 'outdated';
+    // The server has just accepted a connection, so a single slow attempt does not show that it is away.
+    const hasTriedEnough = valid !== 'away' || attempt >= awayAttemptsMin;
+    if (performance.now() > deadline && hasTriedEnough) return valid === 'away' ? 'away' : 'outdated';
     if (attempt === 2) await send(connection, accountJwt, []);
     await sleep(effectPollMs);
   }

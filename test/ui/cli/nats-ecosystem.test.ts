@@ -132,8 +132,9 @@ const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding
   const server = ['--nats', url, ...trusting];
   await startController([...server, '--tls-first']);
   t.deepEqual((await check([...server, '--tls-first'])).problems, []);
+  // The server gives up after 2 s, before the check does.
   t.regex(
-    (await check([...server, '--timeout', '2s'])).problems.join(),
+    (await check([...server, '--timeout', '20s'])).problems.join(),
     /only after the TLS handshake\. Give --tls-first/,
   );
 
