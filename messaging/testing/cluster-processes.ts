@@ -24,15 +24,37 @@ export const agreeTimeoutMs = 30_000;
 const askEveryMs = 250;
 const lookEveryMs = 20;
 
-/** Starts a workflow, and repeats that while a latency check refuses it, because the machine may be busy for a moment. */
+/** Checks that fail for a moment on a busy machine, during an election, or in a cluster that has only just begun. */
+const transientChecks = [
+  'candidate-reachable',
+  'candidate-clock',
+  'candidate-disk-latency',
+  'candidate-nats-latency',
+  'leader-committed-in-term',
+  'leader-transferable',
+  'newest-state-kept',
+  'no-transfer-running',
+  'quorum-healthy',
+  'quorum-after',
+  'quorum-without-it',
+  'target-healthy',
+  'target-caught-up',
+  'restore-understood',
+  'rollback-understood',
+];
+
+export const isRefusedBy = (error: unknown, check: string): boolean =>
+  error instanceof QuorateError && error.message.startsWith(`the check ${check} failed`);
+
+/** Starts a workflow, and repeats that while a transient check refuses it. */
 export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {
   const deadline = performance.now() + operationTimeoutMs;
   for (;;) {
     try {
       return await api.request('operation.start', parameters);
     } catch (error) {
-      const isSlowNow = error instanceof QuorateError && /candidate-(nats|disk)-latency failed/.test(error.message);
-      if (!isSlowNow || performance.now() > deadline) throw error;
+      const isTransient = transientChecks.some((check) => isRefusedBy(error, check));
+      if (!isTransient || performance.now() > deadline) throw error;
       await sleep(askEveryMs);
     }
   }
@@ -51,7 +73,8 @@ export class ClusterProcesses {
     readonly connection: NatsConnection,
     private readonly options: LaunchOptions,
   ) {
-    this.api = createApiClient({ connection, cluster: name, from: options.operator ?? 'test' });
+    const { operator: from = 'test', requestTimeoutMs: timeoutMs } = options;
+    this.api = createApiClient({ connection, cluster: name, from, timeoutMs });
     this.api.watchStatus((status) => this.#heard.set(status.node, status));
   }
 
@@ -166,6 +189,8 @@ export class ClusterProcesses {
     if (this.#process(id).isRunning()) await this.stop(id);
     const managed = this.#controllers.get(id) ?? this.router(id);
     managed.launch = launch ?? managed.launch;
+    // The clock of the previous process may have been ahead, so its status could pass for one of the next.
+    this.#heard.delete(id);
     await managed.start();
   }
 

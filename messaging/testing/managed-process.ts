@@ -24,6 +24,8 @@ export interface LaunchOptions {
   readonly name?: string;
   /** The operator in whose name requests are made. Default `test`. */
   readonly operator?: string;
+  /** Time limit of a request that names none. Default: that of the API client. */
+  readonly requestTimeoutMs?: number;
   /** Data directory of a controller or router. Default: a temporary directory for each. */
   readonly directoryOf?: (id: string) => string;
   /** Further arguments of every `quorate node`. */

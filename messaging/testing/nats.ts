@@ -15,6 +15,8 @@ export interface NatsServerOptions {
   readonly cluster?: { readonly name: string; readonly routes: readonly string[]; readonly advertise?: string };
   /** Default 0: any free port. */
   readonly port?: number;
+  /** Port for the routes of a NATS cluster. Default: any free port. */
+  readonly clusterPort?: number;
   /** Path of nats-server. */
   readonly program: string;
   /** For the server's configuration file. Default: a temporary directory. */
@@ -102,7 +104,7 @@ const portOf = (url: string | undefined): number => Number(new URL(url ?? 'nats:
 export async function startNatsServer(options: NatsServerOptions): Promise<NatsServer> {
   const directory = options.directory ?? temporaryDirectory('nats-server');
   const anyPort = -1;
-  const first = await launch(directory, options, options.port ?? anyPort, anyPort);
+  const first = await launch(directory, options, options.port ?? anyPort, options.clusterPort ?? anyPort);
   const port = portOf(first.ports.nats[0]);
   const clusterUrl = first.ports.cluster?.[0];
   let config = options.config;

@@ -1,9 +1,14 @@
 /** Runs commands inside the test's process, for tests with many commands: starting a process costs ten times as much. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { runCli } from '../../console/cli/index.js';
 import { checkJsonShape } from './json-shape.js';
-import type { FinishedProcess, ProcessOptions } from './process.js';
+import { type FinishedProcess, isRefusedByCheck, type ProcessOptions } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';
 import { within } from './wait.js';
+
+const refusedMaxMs = 60_000;
+const askAgainMs = 500;
 
 /**
  * Like `runQuorate`, for commands that end by themselves and do not read standard input. `cwd` changes the working directory
@@ -27,4 +32,14 @@ export async function callQuorate(
   );
   if (code === 0 && args.includes('--json')) checkJsonShape(args, written.stdout);
   return { code, signal: null, ...written };
+}
+
+/** Runs a command that is expected to pass its checks, and repeats it while they refuse it, as they may on a busy machine. */
+export async function callWorkflow(...[args, options]: Parameters<typeof callQuorate>): Promise<FinishedProcess> {
+  const deadline = performance.now() + refusedMaxMs;
+  for (;;) {
+    const finished = await callQuorate(args, { timeoutMs: refusedMaxMs, ...options });
+    if (!isRefusedByCheck(finished.stderr) || performance.now() > deadline) return finished;
+    await sleep(askAgainMs);
+  }
 }

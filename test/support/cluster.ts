@@ -1,10 +1,12 @@
 /** The cluster of `quorate/testing`, with what only the project's own end-to-end tests need. */
 import { isDeepStrictEqual } from 'node:util';
+import { featureGateNames } from '../../messaging/feature-gates.js';
 import type { ApiClient, ApiParams, Entity, ModelChange, OperationView } from '../../messaging/index.js';
 import { type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import {
   agreeTimeoutMs,
   ClusterProcesses,
+  isRefusedBy,
   leaderOf,
   membersOf,
   type Statuses,
@@ -12,6 +14,7 @@ import {
 } from '../../messaging/testing/cluster-processes.js';
 import type { LaunchOptions as ClusterOptions, Launch, TestProcess } from '../../messaging/testing/managed-process.js';
 import { type NatsServer, startNatsServer } from './nats.js';
+import { quorateMain } from './process.js';
 
 export { type ClusterOptions, type Launch, type Statuses, startOperation, type TestProcess };
 
@@ -56,6 +59,7 @@ export interface TestCluster {
   join(id: string, role?: 'voter' | 'learner'): Promise<OperationView>;
   remove(id: string): Promise<OperationView>;
   replace(old: string, by: string): Promise<OperationView>;
+  /** If `to` leads already, as it may after an unplanned election, leadership first moves to another member. */
   transfer(to?: string): Promise<OperationView>;
 
   /** All entities of one controller, read without asking the leader. */
@@ -68,17 +72,38 @@ export interface TestCluster {
 
 const kinds = ['router', 'service', 'identity', 'policy'] as const;
 const pageSize = 1000;
+const requestTimeoutMs = 30_000;
 
-/** Starts the processes, whose controllers begin one cluster. Any of them may lead. Resolves when all are voters and agree. */
+/**
+ * Arguments of `quorate node` for tests that rely on who leads, or on the term. With the default timing, a process that stalls on
+ * a busy machine causes an election. The price is that a killed leader is replaced only after 3 to 6 s.
+ */
+export const steadyLeader = ['--election-timeout', '3s', '--heartbeat-interval', '200ms'] as const;
+
+function isNewestVersion({ env, launch }: ClusterOptions): boolean {
+  const protocolMax = launch?.env?.['QUORATE_PROTOCOL_MAX'] ?? env?.['QUORATE_PROTOCOL_MAX'];
+  return protocolMax === undefined && (launch?.main ?? quorateMain) === quorateMain;
+}
+
+const haveAllGates = (statuses: Statuses): boolean =>
+  membersOf(statuses).every(({ gates }) => gates.length === featureGateNames.length);
+
+/**
+ * Starts the processes, whose controllers begin one cluster. Any of them may lead. Resolves when all are voters and agree, and,
+ * unless they are of an older version, accept every feature.
+ */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const nats = options.natsUrl === undefined ? await startNatsServer({ config: options.natsConfig }) : undefined;
   const natsUrl = options.natsUrl ?? nats?.url ?? '';
   const name = options.name ?? 'test';
   const connection = await openConnection({ servers: natsUrl.split(','), name: 'test-cluster' });
-  const cluster = new RunningCluster(name, natsUrl, nats, connection, options);
+  const cluster = new RunningCluster(name, natsUrl, nats, connection, { requestTimeoutMs, ...options });
   try {
     await cluster.bootstrap(options.controllers ?? 3);
-    if (options.standalone !== true) await cluster.agrees();
+    if (options.standalone !== true) {
+      if (isNewestVersion(options)) await cluster.waitUntil(haveAllGates, 'all feature gates to be raised');
+      await cluster.agrees();
+    }
     await Promise.all(Array.from({ length: options.routers ?? 0 }, (_, index) => cluster.startRouter(`r${index + 1}`)));
   } catch (error) {
     await cluster.end();
@@ -119,8 +144,14 @@ class RunningCluster extends ClusterProcesses implements TestCluster {
     return this.run({ workflow: 'replace', node: old, with: by });
   }
 
-  transfer(to?: string): Promise<OperationView> {
-    return this.run({ workflow: 'transfer', to: to ?? null });
+  async transfer(to?: string): Promise<OperationView> {
+    try {
+      return await this.run({ workflow: 'transfer', to: to ?? null });
+    } catch (error) {
+      if (!isRefusedBy(error, 'target-not-leader')) throw error;
+      await this.transfer();
+      return this.transfer(to);
+    }
   }
 
   async modelOf(id: string): Promise<readonly Entity[]> {

@@ -1,11 +1,14 @@
-/** A real nats-server for a test file, on a random loopback port and with its own directory. It ends with the test. */
+/** A real nats-server for a test file, on a reserved loopback port and with its own directory. It ends with the test. */
 import * as nats from '../../messaging/testing/nats.js';
 import { toolPath } from './checkout.js';
+import { reservePort } from './ports.js';
 
 export type NatsServer = nats.NatsServer;
 export type NatsServerOptions = Partial<nats.NatsServerOptions>;
 
 /** The default program is the one that set-up provides, 2.10 or later where it can be had. */
-export function startNatsServer(options: NatsServerOptions = {}): Promise<NatsServer> {
-  return nats.startNatsServer({ ...options, program: options.program ?? toolPath('nats-server') });
+export async function startNatsServer(options: NatsServerOptions = {}): Promise<NatsServer> {
+  const port = options.port ?? (await reservePort());
+  const clusterPort = options.cluster && (await reservePort());
+  return nats.startNatsServer({ ...options, port, clusterPort, program: options.program ?? toolPath('nats-server') });
 }

@@ -1,11 +1,10 @@
-/** Clustered nats-servers in operator mode, with the files that `quorate auth` makes, on 127.0.0.1, 127.0.0.2 and so on. */
-import { createServer } from 'node:net';
 import path from 'node:path';
 import { serversOf } from '../../console/auth/deployment.js';
 import { createOperatorDeployment, natsHostFiles } from '../../console/auth/operator/index.js';
 import { writeFiles } from '../../console/auth/operator/server-files.js';
 import { AuthStore } from '../../console/auth/store.js';
 import { toolPath } from './checkout.js';
+import { reservePort } from './ports.js';
 import { type RunningProcess, startProcess } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
@@ -21,14 +20,6 @@ export interface OperatorServers {
 /** Other systems have only one loopback address. */
 export const hasLoopbackHosts = process.platform === 'linux';
 
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))));
-  const ports = servers.map((server) => server.address()).map((at) => (typeof at === 'object' ? (at?.port ?? 0) : 0));
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
-
 export async function startFromFolder(folder: string, program = toolPath('nats-server')): Promise<RunningProcess> {
   const running = await startProcess(program, ['-c', path.join(folder, 'nats-server.conf')]);
   await running.waitForLog('Server is ready');
@@ -39,7 +30,7 @@ export async function startOperatorServers(cluster: string, count: number, progr
   const root = temporaryDirectory('operator-mode');
   const store = new AuthStore(path.join(root, 'auth'));
   const hosts = Array.from({ length: count }, (_, index) => `127.0.0.${index + 1}`);
-  const [port, clusterPort, leafPort] = await freePorts(3);
+  const [port, clusterPort, leafPort] = [await reservePort(), await reservePort(), await reservePort()];
   const given = { cluster, hosts, port, clusterPort, leafPort, now: Date.now() };
   const deployment = await createOperatorDeployment(store, given);
   const running = new Map<string, RunningProcess>();

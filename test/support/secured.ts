@@ -7,7 +7,7 @@ import { type ConnectionOptions, type NatsConnection, openConnection } from '../
 import type { Principal } from '../../messaging/nats/permissions.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { toolPath } from './checkout.js';
-import { freePorts } from './operator-mode.js';
+import { reservePort } from './ports.js';
 import { type RunningProcess, startProcess, tailOf } from './process.js';
 import { temporaryDirectory } from './temporary-directory.js';
 import { eventually } from './wait.js';
@@ -34,7 +34,7 @@ export async function makeStore(cluster: string, identities: readonly Principal[
   const store = new AuthStore(path.join(temporaryDirectory('auth'), cluster));
   const now = Date.now();
   // Not the default port: commands try to reach the deployment's servers, and somebody else's may listen there.
-  const [port = 0] = await freePorts(1);
+  const port = await reservePort();
   store.create({ cluster, hosts: ['127.0.0.1'], port, reloadCommand: null, natsFolder: null, now });
   await store.change(now, (empty) => {
     let held: Deployment = empty;

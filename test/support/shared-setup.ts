@@ -16,12 +16,14 @@ type Step = (t: ExecutionContext) => Promise<void> | void;
  * Returns a function that declares the serial tests of a scenario, in which each continues from the state that the one before
  * it left. A test first runs those earlier steps that were not selected.
  */
-export function scenario(): (title: string, step: Step) => void {
+export function scenario(
+  declare: (title: string, run: Step) => void = test.serial,
+): (title: string, step: Step) => void {
   const steps: Step[] = [];
   let begun = 0;
   return (title, step) => {
     const end = steps.push(step);
-    test.serial(title, async (t) => {
+    declare(title, async (t) => {
       while (begun < end) await steps[begun++]?.(t);
     });
   };

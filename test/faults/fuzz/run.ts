@@ -15,7 +15,7 @@ import { costOf } from '../../bench/costs.js';
 import { openPseudoTerminal } from '../../bench/pseudo-terminal.js';
 import { isAlive } from '../../support/children.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
-import { quorateMain, startProcess, startQuorate } from '../../support/process.js';
+import { quorateMain, startProcess, startQuorate, wholeLines } from '../../support/process.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -273,7 +273,7 @@ function processesOf(cluster: TestCluster, ids: readonly string[]): readonly Wat
   return [...ids.map((id) => cluster.node(id)), cluster.router('r1')].flatMap(({ id, process }) =>
     process === undefined
       ? []
-      : [{ name: id, pid: process.pid, ended: () => !process.isRunning(), log: () => process.stderr() }],
+      : [{ name: id, pid: process.pid, ended: () => !process.isRunning(), log: () => wholeLines(process.stderr()) }],
   );
 }
 

@@ -19,6 +19,7 @@ export interface Cell {
   readonly victim: Victim;
 }
 
+/** Workflows that need the same kind of cluster are neighbours, so that each cluster is started once. */
 const victims: Readonly<Record<WorkflowName | 'recover', readonly Victim[]>> = {
   join: ['leader', 'target', 'target for good', 'terminal'],
   remove: ['leader', 'target', 'target for good', 'terminal'],
@@ -27,10 +28,11 @@ const victims: Readonly<Record<WorkflowName | 'recover', readonly Victim[]>> = {
   demote: ['leader', 'target', 'target for good', 'terminal'],
   transfer: ['leader', 'target', 'target for good', 'terminal'],
   restore: ['leader', 'target', 'target for good', 'terminal'],
+  adopt: ['leader', 'terminal'],
   upgrade: ['leader', 'target', 'terminal'],
   rollback: ['leader', 'target', 'target for good', 'terminal'],
   migrate: ['leader', 'terminal'],
-  adopt: ['leader', 'terminal'],
+
   recover: ['target', 'terminal'],
 };
 

@@ -35,6 +35,7 @@ export async function playRound(
 ): Promise<Row> {
   const prepared = await scenarios[cell.workflow].prepare(world);
   const beganAt = performance.now();
+
   world.longestGapMs = 0;
   const terminal = new Terminal(world, prepared);
   const strike = new Strike(world, cell, prepared, terminal);
@@ -43,6 +44,7 @@ export async function playRound(
   const problems: string[] = [];
   let ended: OperationView | undefined;
   try {
+    world.isInOperation = true;
     await terminal.start();
     await strike.begun();
     ended = await strike.ended();
@@ -52,6 +54,7 @@ export async function playRound(
   } catch (error) {
     problems.push(`${String(error)}\n${terminal.said()}`);
   } finally {
+    world.isInOperation = false;
     stop();
     await strike.over().catch((error: unknown) => problems.push(String(error)));
     await prepared.tidy?.();
@@ -196,7 +199,7 @@ class Strike {
         const operation = await this.world.api.request('operation.get', { id }, { timeoutMs: patienceMs });
         return operation.finishedAt !== null && operation;
       },
-      { what: `the end of ${nameOf(this.cell)}`, timeoutMs: 2 * patienceMs, intervalMs: 50 },
+      { what: `the end of ${nameOf(this.cell)}`, timeoutMs: 2 * patienceMs },
     );
   }
 

@@ -1,4 +1,4 @@
-/** Plays cells one after the other, each kind of cluster started once and used again. */
+/** Plays cells one after the other, on one cluster at a time, which is kept while the cells need its kind. */
 import type { ClusterOptions } from '../../support/cluster.js';
 import type { Cell } from './cells.js';
 import { RecoverWorld } from './recover.js';
@@ -18,31 +18,34 @@ export interface RunOptions {
 }
 
 export async function runCells({ cells, onRow }: RunOptions): Promise<void> {
-  const worlds = new Map<string, World>();
+  let current: { readonly kind: string; readonly world: World } | undefined;
   let recover: RecoverWorld | undefined;
+  const endWorld = async (): Promise<void> => {
+    await current?.world.end();
+    current = undefined;
+  };
   try {
     for (const cell of cells) {
       const { workflow } = cell;
-      // Each cluster's writer would otherwise keep the processors busy while another cluster is in use.
-      for (const world of worlds.values()) await world.pauseWrites();
       if (workflow === 'recover') {
+        await endWorld();
         recover ??= await RecoverWorld.start();
         onRow(await recover.play(cell));
         continue;
       }
       const kind = scenarios[workflow].world;
-      const world = worlds.get(kind) ?? (await World.start(optionsOf[kind]));
-      worlds.set(kind, world);
-      world.resumeWrites();
-      const row = await playRound(world, { ...cell, workflow }).catch((error: unknown) => notPlayed(cell, error));
+      if (current?.kind !== kind) await endWorld();
+      current ??= { kind, world: await World.start(optionsOf[kind]) };
+      current.world.resumeWrites();
+      const row = await playRound(current.world, { ...cell, workflow }).catch((error: unknown) =>
+        notPlayed(cell, error),
+      );
       onRow(row);
       // A half-finished operation may spoil the next cell, which then gets a new cluster.
-      if (row.problems.length === 0) continue;
-      worlds.delete(kind);
-      await world.end();
+      if (row.problems.length > 0) await endWorld();
     }
   } finally {
-    await Promise.all([...worlds.values(), recover].map((world) => world?.end()));
+    await Promise.all([endWorld(), recover?.end()]);
   }
 }
 

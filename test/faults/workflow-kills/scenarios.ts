@@ -187,8 +187,8 @@ const isStandalone = (world: World) => world.cluster.statuses().get('n1')?.state
 
 async function makeStandalone(world: World): Promise<void> {
   if (isStandalone(world)) return;
-  await world.voters(1);
   await world.run({ workflow: 'rollback', node: 'n1' });
+  await world.endOthers();
 }
 
 async function isOne(world: World, standalone: boolean): Promise<readonly string[]> {
@@ -216,7 +216,7 @@ const rollback: Scenario['prepare'] = async (world) => {
   const voters = await world.voters(3);
   if ((await world.cluster.leader(patienceMs)) === 'n1') {
     const other = voters.find((id) => id !== 'n1') ?? '';
-    await world.run({ workflow: 'transfer', to: other });
+    await world.cluster.transfer(other);
   }
   const target = voters.find((id) => id !== 'n1') ?? '';
   return {

@@ -6,7 +6,7 @@ import { eventually } from '../../support/wait.js';
 
 /** Time limit for every wait. It is long, because a busy machine is slow and not faulty. */
 export const patienceMs = 120_000;
-const betweenWritesMs = 20;
+const betweenWritesMs = { inOperation: 20, otherwise: 250 };
 const pageSize = 1_000;
 
 export class World {
@@ -14,6 +14,8 @@ export class World {
   acknowledged = new Set<string>();
   readonly failures: string[] = [];
   longestGapMs = 0;
+  /** Writes are frequent only during the operation under test, because they slow down all other work. */
+  isInOperation = false;
   #lastAt = performance.now();
   #ids: number;
   #writes = 0;
@@ -48,7 +50,7 @@ export class World {
       } catch (error) {
         this.failures.push(`${id}: ${String(error)}`);
       }
-      await sleep(betweenWritesMs);
+      await sleep(this.isInOperation ? betweenWritesMs.inOperation : betweenWritesMs.otherwise);
     }
   }
 

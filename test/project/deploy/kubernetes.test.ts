@@ -3,14 +3,13 @@
  * pods, run as a kubelet would run them, become a healthy cluster.
  */
 import { generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import test from 'ava';
 import { parseAllDocuments } from 'yaml';
 import * as z from 'zod';
 import { findTool, toolPath } from '../../support/checkout.js';
+import { reservePort } from '../../support/ports.js';
 import { quorateMain, type RunningProcess, runProcess, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -105,23 +104,15 @@ test('each role has a secret with only its own keys, and no other object holds a
   t.notRegex(JSON.stringify(objects.filter(({ kind }) => kind !== 'Secret')), /PRIVATE KEY|(\\n|")S[UAO][A-Z2-7]{56}/);
 });
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
-}
-
 /** Starts etcd and a kube-apiserver on loopback, and writes the kubeconfig of its administrator. */
 async function startApiServer(): Promise<readonly RunningProcess[]> {
-  const [clients, peers] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
+  const [clients, peers] = [`http://127.0.0.1:${await reservePort()}`, `http://127.0.0.1:${await reservePort()}`];
   const etcd = await startProcess(toolPath('etcd'), [
     ...[`--data-dir=${at('etcd')}`, `--listen-client-urls=${clients}`, `--advertise-client-urls=${clients}`],
     `--listen-peer-urls=${peers}`,
   ]);
   const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'sec1', format: 'pem' });
-  const [token, port] = [crypto.randomUUID(), await freePort()];
+  const [token, port] = [crypto.randomUUID(), await reservePort()];
   writeFileSync(at('accounts.key'), key);
   writeFileSync(at('tokens.csv'), `${token},admin,1,system:masters\n`);
   const server = await startProcess(toolPath('kube-apiserver'), [
@@ -249,6 +240,7 @@ const refused = machinesRefused('none');
     await eventually(async () => (await shell(status)).stdout.includes('Healthy: 3 of 3'), {
       what: 'health',
       timeoutMs: 60_000,
+      intervalMs: 1_000,
     });
     t.pass();
   },

@@ -7,6 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
+import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
 import { type Block, blocksOf, Reader } from '../hosts/manual.js';
@@ -21,10 +22,12 @@ let reader: Reader;
 let writer: RunningProcess;
 let hasFailed = false;
 
+const step = scenario();
+
 function chapter(title: string, run: (t: ExecutionContext) => Promise<void>): void {
   if (refused !== null) test.serial.skip(`${title} (${refused})`, run);
   else
-    test.serial(title, async (t) => {
+    step(title, async (t) => {
       t.timeout(600_000);
       t.false(hasFailed, 'an earlier chapter has failed');
       hasFailed = true;

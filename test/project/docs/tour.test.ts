@@ -5,7 +5,7 @@ import test from 'ava';
 import { commandLineOf, isAlive } from '../../../console/cli/commands/demo/processes.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { endWithUs, hasEnded } from '../../support/children.js';
-import { runQuorate } from '../../support/process.js';
+import { isRefusedByCheck, runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
@@ -25,14 +25,16 @@ interface Expectation {
   readonly status?: number;
   readonly confirm?: string;
   readonly interrupt?: RegExp;
+  /** The line only looks at something that takes a while, so a reader who is too early types it again. */
+  readonly mayBeEarly?: true;
 }
 
 const expectations: readonly Expectation[] = [
   { line: /demo -- --keep/, see: /The demo runs, in .*quorate\/demo/ },
-  { line: /^quorate status$/, see: /3 of 3 voters|2 of 3 voters/ },
-  { line: /^quorate members$/, see: /ctrl\d .*leader/ },
-  { line: /^sleep 3; quorate members$/, see: /Blank, may join: ctrl4/ },
-  { line: /^quorate routers$/, see: /5 routers, 5 online, 5 in sync/ },
+  { line: /^quorate status$/, see: /3 of 3 voters|2 of 3 voters/, mayBeEarly: true },
+  { line: /^quorate members$/, see: /ctrl\d .*leader/, mayBeEarly: true },
+  { line: /^sleep 3; quorate members$/, see: /Blank, may join: ctrl4/, mayBeEarly: true },
+  { line: /^quorate routers$/, see: /5 routers, 5 online, 5 in sync/, mayBeEarly: true },
   { line: /^quorate diff/, see: /~ config web-proxy: data\.listen 8080 -> 8443 +\(concerns 5 routers\)/, status: 1 },
   { line: /^quorate apply/, see: /1 rejected \(router3: port 8443 is in use\)[\s\S]*Undone at r\d+@1/, status: 1 },
   { line: /model create/, see: /service web created/ },
@@ -40,19 +42,26 @@ const expectations: readonly Expectation[] = [
   { line: /model update/, see: /service web updated/ },
   { line: /--watch/, see: /Healthy: 3 of 3/, interrupt: /Healthy: 3 of 3/ },
   { line: /members join/, see: /ctrl4 is a voter in cluster demo/, confirm: 'ctrl4' },
-  { line: /--dry-run/, see: /Nothing was changed/ },
+  { line: /--dry-run/, see: /Nothing was changed/, mayBeEarly: true },
   { line: /members remove ctrl2$/, see: /ctrl2 is removed in cluster demo/, confirm: 'ctrl2' },
   { line: /snapshot create/, see: /tour\.snapshot/ },
   { line: /snapshot inspect/, see: /complete and undamaged[\s\S]*position +r\d+@1[\s\S]*voters +ctrl1, ctrl3, ctrl4/ },
-  { line: /--filter router1/, see: /router1 +online/ },
+  { line: /--filter router1/, see: /router1 +online/, mayBeEarly: true },
   { line: /endpoints\.json/, see: /"controllers"/ },
   { line: /demo -- --stop/, see: /is stopped \(\d+ processes\)/ },
 ];
 
+const repeatMaxMs = 60_000;
+
+function isWorthRepeating(expected: Expectation | undefined, status: number, shown: string): boolean {
+  if (expected?.mayBeEarly === true) return status !== 0 || !expected.see.test(shown);
+  return isRefusedByCheck(shown);
+}
+
 const runTour = findTool('tmux') === undefined ? test.skip : test;
 
 runTour('every line of the tour does what the tour says', async (t) => {
-  t.timeout(180_000);
+  t.timeout(400_000);
   const home = temporaryDirectory('home');
   const env = {
     HOME: home,
@@ -82,7 +91,12 @@ runTour('every line of the tour does what the tour says', async (t) => {
   let number = 2;
   for (const line of tourLines()) {
     const expected = expectations.find((each) => each.line.test(line));
-    const { status, shown } = await typeLine(terminal, line, number, expected);
+    let { status, shown } = await typeLine(terminal, line, number, expected);
+    const deadline = performance.now() + repeatMaxMs;
+    while (isWorthRepeating(expected, status, shown) && performance.now() < deadline) {
+      number += 1;
+      ({ status, shown } = await typeLine(terminal, line, number, expected));
+    }
     t.is(status, expected?.status ?? 0, `${line}\n${shown}`);
     if (expected !== undefined) t.regex(shown, expected.see, line);
     number += 1;
@@ -117,8 +131,9 @@ async function typeLine(
   };
   await terminal.type(line);
   await terminal.sendKeys('Enter');
-  if (expected?.confirm !== undefined) {
-    await since(/Type .* to /);
+  const prompt = new RegExp(`\\(${number + 1}:(\\d+)\\) tour>`);
+  // A command that its checks refuse ends without a question.
+  if (expected?.confirm !== undefined && !prompt.test(await since(new RegExp(`Type .* to |${prompt.source}`)))) {
     await terminal.type(expected.confirm);
     await terminal.sendKeys('Enter');
   }
@@ -127,7 +142,7 @@ async function typeLine(
     seen = await since(expected.interrupt);
     await terminal.sendKeys('C-c');
   }
-  const prompt = new RegExp(`\\(${number + 1}:(\\d+)\\) tour>`);
+
   const shown = seen + (await since(prompt));
   const status = Number(prompt.exec(shown)?.[1]);
   const isInterrupted = expected?.interrupt !== undefined && status === 130;

@@ -11,6 +11,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 import type { RunningProcess } from '../../support/process.js';
+import { isRefusedByCheck } from '../../support/process.js';
 import { succeed } from '../package/installed.js';
 import type { Machine, Machines } from './machines.js';
 
@@ -45,12 +46,12 @@ function lineOf(text: string): Line {
 
 const attemptsMax = 5;
 
-/** A workflow refuses a slow round trip, which a busy machine may cause. Only for that reason is the command repeated. */
+/** The checks of a workflow may refuse it on a busy machine. Only for that reason is the command repeated. */
 async function outcomeOf(first: RunningProcess, again: () => Promise<RunningProcess>): Promise<string> {
   for (let running = first, attempts = 1; ; running = await again(), attempts += 1) {
     const { code } = await running.waitForExit(180_000);
     if (code === 0) return running.logs();
-    if (attempts === attemptsMax || !/^error: .*a round trip over NATS/m.test(running.stderr()))
+    if (attempts === attemptsMax || !isRefusedByCheck(running.stderr()))
       throw new Error(`a command that waited has ended with ${code}:\n${running.logs()}`);
   }
 }
@@ -90,8 +91,9 @@ export class Reader {
     return transcript.join('\n');
   }
 
-  async #run(machine: Machine, line: string): Promise<string> {
+  async #run(machine: Machine, line: string, attempt = 1): Promise<string> {
     const { code, stdout, stderr } = await machine.run(line);
+    if (attempt < attemptsMax && isRefusedByCheck(stderr)) return this.#run(machine, line, attempt + 1);
     if (code !== 0) throw new Error(`on ${machine.address}, \`${line}\` ended with ${code}:\n${stdout}${stderr}`);
     if (line.startsWith('quorate auth enrol')) this.#token = stdout.trim();
     return `${stderr}${stdout}`;

@@ -5,9 +5,9 @@ import test from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { callWorkflow } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';
-import { runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -45,7 +45,7 @@ function holds(router: RouterClient, names: string): Promise<unknown> {
 }
 
 function quorate(cluster: TestCluster, ...args: readonly string[]) {
-  return runQuorate([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: slowMs });
+  return callWorkflow([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: slowMs });
 }
 
 /** Starts the controller on another directory, or an empty one, and keeps the present one under `keptAs`. */

@@ -55,8 +55,8 @@ const alarmOf = (id: string, code: string) =>
     .get(id)
     ?.alarms.find((alarm) => alarm.code === code);
 
-const write = (name: string, timeoutMs: number): Promise<unknown> =>
-  cluster.api.request('model.create', { kind: 'service', id: name, name, spec: {} }, { timeoutMs });
+const write = (name: string): Promise<unknown> =>
+  cluster.api.request('model.create', { kind: 'service', id: name, name, spec: {} });
 
 const cluster = await startCluster({ controllers: 3 });
 test.after.always(() => cluster.end());
@@ -110,7 +110,7 @@ test.serial(
     cluster.api.watchEvents((event) => {
       if (event.namespace === 'cluster') events.push(event.eventType);
     });
-    for (let number = 0; number < 60; number += 1) await write(`entity-${number}`, 10_000);
+    for (let number = 0; number < 60; number += 1) await write(`entity-${number}`);
     const [damaged = ''] = await cluster.followers();
     // So that what it holds is read from the file, and not from memory.
     await cluster.restart(damaged);
@@ -121,7 +121,7 @@ test.serial(
         await cluster.api
           .request('model.list', { kind: 'service', stale: true }, { node: damaged, timeoutMs: 1_000 })
           .catch(() => undefined);
-        return cluster.statuses().get(damaged)?.state === 'damaged';
+        return cluster.statuses().get(damaged)?.state === 'damaged' && alarmOf(damaged, 'damaged');
       },
       { what: `${damaged} to be out of service`, timeoutMs: 30_000 },
     );
@@ -129,8 +129,8 @@ test.serial(
     t.regex(alarm?.remedy ?? '', new RegExp(`quorate members replace ${damaged} NEW`));
     t.true(cluster.node(damaged).isRunning(), 'the process lives, to say so');
     t.is(cluster.statuses().get(damaged)?.raft, null, 'it takes no part any more');
-    t.true(events.includes('member.damaged'));
-    await write('after', 10_000);
+    await eventually(() => events.includes('member.damaged'), { what: 'the event member.damaged' });
+    await write('after');
 
     await cluster.startBlank('n4');
     const operation = await cluster.replace(damaged, 'n4');

@@ -2,11 +2,11 @@
 import test from 'ava';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { startCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
-const cluster = await startCluster({ controllers: 3 });
+const cluster = await startCluster({ nodeArguments: steadyLeader });
 test.after.always(() => cluster.end());
 
 test.serial('every controller answers as a NATS service', async (t) => {
@@ -34,10 +34,7 @@ test.serial('every change is published, also those that the leader had not publi
   const heard: QuorateEvent[] = [];
   cluster.api.watchEvents((event) => heard.push(event));
   await cluster.connection.flush();
-  await cluster.waitUntil(
-    (statuses) => [...statuses.values()].every(({ gates }) => gates.includes('model-undo')),
-    'updates to keep what they replace',
-  );
+
   const { entity: shop } = await cluster.api.request('model.create', { kind: 'service', name: 'shop' });
   const patch = { name: 'store', tags: { site: 'oslo' } };
   await cluster.api.request('model.update', { kind: 'service', id: shop.id, patch });
@@ -94,12 +91,13 @@ test.serial('a leader that steps down names the last change that it published', 
     if (event.namespace === 'entityChange') heard.push(event.position.index);
     if (event.namespace === 'cluster' && event.eventType === 'leadership.lost') lost.push(event.publishedIndex);
   });
+  await cluster.connection.flush();
   const create = (name: string) =>
     cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs: 30_000 });
   const written = await Promise.all(['a', 'b', 'c'].map(create));
   await cluster.transfer();
   const { position } = await create('last');
-  await eventually(() => heard.includes(position.index), { what: 'the last event' });
+  await eventually(() => heard.includes(position.index) && lost.length > 0, { what: 'the last event' });
   t.is(lost[0], Math.max(...written.map((each) => each.position.index)));
   stop();
 });

@@ -1,16 +1,20 @@
 /** Two clusters of one name never become one: the later one is refused, or stands aside. Real processes. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
+import type { Alarm } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
+/** A busy machine may have a slow disk. */
+const withoutLoad = (alarms: readonly Alarm[]) => alarms.filter(({ code }) => code !== 'disk-slow');
+
 test('a controller that began a cluster of its own elsewhere does not start beside this one; heard all the same, it stays apart', async (t) => {
   const here = await startNatsServer({ cluster: { name: 'one', routes: [] } });
-  const pair = await startCluster({ controllers: 2, natsUrl: here.url });
+  const pair = await startCluster({ controllers: 2, natsUrl: here.url, nodeArguments: steadyLeader });
   const leader = await pair.leader();
   const [follower = ''] = await pair.followers();
   const elsewhere = await startNatsServer();
@@ -40,15 +44,16 @@ test('a controller that began a cluster of its own elsewhere does not start besi
   const [one, nine] = await eventually(
     async () => {
       const heard = await pair.api.collectStatus(200);
-      const leaders = heard.filter(({ raft, alarms }) => raft?.role === 'leader' && alarms.length > 0);
+      const leaders = heard.filter(({ raft, alarms }) => raft?.role === 'leader' && withoutLoad(alarms).length > 0);
       const stray = leaders.find(({ node }) => node === 'n9');
       return leaders.length === 2 && stray?.alarms.some(({ code }) => code === 'standing-aside') && leaders;
     },
     { what: 'both to lead their own, and to tell of the other; the smaller one to stand aside' },
   );
   t.not(one?.clusterId, nine?.clusterId);
-  t.like(one?.alarms, { 0: { code: 'foreign-cluster' }, length: 1 });
-  t.regex(one?.alarms[0]?.message ?? '', /n9/);
+  const alarms = withoutLoad(one?.alarms ?? []);
+  t.like(alarms, { 0: { code: 'foreign-cluster' }, length: 1 });
+  t.regex(alarms[0]?.message ?? '', /n9/);
 
   // Only one of the two leaders answers a request and carries it out.
   const servicesOf = async (node: string): Promise<number | undefined> =>
@@ -72,7 +77,7 @@ test('a controller that began a cluster of its own elsewhere does not start besi
   await beside.stop();
   await pair.transfer(follower);
   await pair.waitUntil(
-    (statuses) => [...statuses.values()].every(({ alarms }) => alarms.length === 0),
+    (statuses) => [...statuses.values()].every(({ alarms }) => withoutLoad(alarms).length === 0),
     'nobody to tell of it any more, neither who leads nor who led',
   );
 

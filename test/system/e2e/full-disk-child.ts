@@ -9,7 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { inspectDirectory } from '../../../node/storage/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';
+import { type ClusterOptions, startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
 import { SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -143,7 +143,7 @@ async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
   await load.stop();
   assert.deepEqual(load.failures, []);
   await cluster.agrees();
-  assert.ok(events.includes('storage.full') && events.includes('storage.free'));
+  await eventually(() => events.includes('storage.full') && events.includes('storage.free'), { what: 'both events' });
   await cluster.transfer(leader);
   said['acknowledged'] = load.acknowledged.length;
 }
@@ -153,7 +153,7 @@ async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
  * status says so. Reads are served until the last, also by a leader that was elected among full disks.
  */
 async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void> {
-  await write(cluster, 'before', 5_000);
+  await write(cluster, 'before', timeoutMs);
   const read = async () => {
     const { entity } = await cluster.api.request('model.get', { kind: 'service', id: 'before' }, { timeoutMs: 30_000 });
     assert.equal(entity.id, 'before', 'linearizable reads are served');
@@ -319,9 +319,11 @@ async function restoreWithoutRoom(
   file: BackupFile,
   whom: readonly string[],
 ): Promise<readonly string[]> {
-  const parameters = await stage(cluster.api, file);
   for (const [id, { directory }] of disks) if (whom.includes(id)) writeFileSync(path.join(directory, 'shrink'), '');
-  await cluster.api.request('operation.start', parameters, { requestId: `without-room-${whom.join('-')}`, timeoutMs });
+  // A check refuses it during an election, and a new leader needs the file again.
+  const options = { requestId: `without-room-${whom.join('-')}`, timeoutMs };
+  const start = async () => cluster.api.request('operation.start', await stage(cluster.api, file), options);
+  await eventually(start, { what: 'the restore to begin', timeoutMs });
   await eventually(() => whom.every((id) => !cluster.node(id).isRunning()), { what: 'them to end', timeoutMs });
   for (const id of whom) {
     const logs = cluster.node(id).logs();
@@ -376,7 +378,7 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
 const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
 /** The parts of a scenario run in turn on one cluster. */
 const scenarios = {
-  leader: { options: {}, firstBytes: diskBytes, parts: [leaderIsFull, modelIsFull] },
+  leader: { options: { nodeArguments: steadyLeader }, firstBytes: diskBytes, parts: [leaderIsFull, modelIsFull] },
   all: { options: { nodeArguments: ['--http', '127.0.0.1:0'] }, firstBytes: roomyBytes, parts: [oneAfterTheOther] },
   restore: {
     options: { env: { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' } },

@@ -2,12 +2,12 @@
 import test from 'ava';
 import { readHistory, readIncidents } from '../../../messaging/history/read.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
-import { startCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const typeOf = (event: QuorateEvent): string => ('eventType' in event ? event.eventType : event.namespace);
 
-const cluster = await startCluster();
+const cluster = await startCluster({ nodeArguments: steadyLeader });
 test.after.always(() => cluster.end());
 
 test.serial('after the leader was killed and all were restarted, every member tells what happened', async (t) => {
@@ -16,16 +16,19 @@ test.serial('after the leader was killed and all were restarted, every member te
   await cluster.kill(killed);
   const next = await cluster.leader();
   await cluster.api.request('model.create', { kind: 'service', name: 'web' });
-  await eventually(
-    async () => {
-      const { events } = await readHistory(cluster.api, { since: began, kinds: ['member'] }, 100);
-      return events.some((event) => typeOf(event) === 'peer.disconnected');
-    },
-    { what: 'the others to miss the killed one' },
-  );
+  const recorded = (type: string) =>
+    eventually(
+      async () => {
+        const { events } = await readHistory(cluster.api, { since: began, kinds: ['member'] }, 100);
+        return events.some((event) => typeOf(event) === type);
+      },
+      { what: `the event ${type}` },
+    );
+  await recorded('peer.disconnected');
   await cluster.restart(killed);
   await cluster.settles();
 
+  await recorded('peer.connected');
   // Also the one that was away, which nobody told live.
   const elected = async (node: string) => {
     const { events } = await cluster.api.request('history.list', { since: began, kinds: ['election'] }, { node });
@@ -40,7 +43,8 @@ test.serial('after the leader was killed and all were restarted, every member te
   await Promise.all(ids.map((id) => cluster.kill(id)));
   await Promise.all(ids.map((id) => cluster.restart(id)));
   await cluster.settles();
-  for (const id of ids) t.deepEqual(await elected(id), heard, `${id} remembers`);
+  for (const id of ids)
+    t.deepEqual(await eventually(() => elected(id), { what: 'the election' }), heard, `${id} remembers`);
   const { events } = await readHistory(cluster.api, { since: began, limit: 2 }, 1_000);
   const keys = events.map((event) => `${event.event_id} ${event.timestamp}`);
   t.is(new Set(keys).size, keys.length, 'each event once, over all pages');
@@ -57,6 +61,7 @@ test.serial('every incident ends when the cluster is whole again, whoever leads 
   const [first = '', second = ''] = await cluster.followers();
   const heard = new Set<string>();
   cluster.api.watchEvents((event) => heard.add(typeOf(event)), 'cluster.>');
+  await cluster.connection.flush();
   cluster.pause(first);
   await eventually(() => heard.has('peer.disconnected'), { what: 'the leader to miss a follower' });
   cluster.pause(second);

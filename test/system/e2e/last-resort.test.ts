@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
+import { callWorkflow } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { hasAlarm } from '../../support/foreign-router.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -18,7 +18,7 @@ test('all disks of the controllers and all backups are lost; a killed router bri
   const { api } = cluster;
   const quorate = async (...args: readonly string[]): Promise<string> => {
     const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-    const { code, stdout, stderr } = await callQuorate([...args, ...where], { timeoutMs: slowMs });
+    const { code, stdout, stderr } = await callWorkflow([...args, ...where], { timeoutMs: slowMs });
     t.is(code, 0, stderr);
     return stdout;
   };

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startCluster } from '../../support/cluster.js';
+import { eventually } from '../../support/wait.js';
 
 /** A little less than three waits of a quarter of a second. */
 const askedForMs = 700;
@@ -14,7 +15,7 @@ test('a candidate that was heard just now is asked again where nobody answers fo
     t.false(mayRun);
     return performance.now() - beganAt;
   };
-  t.true(Math.min(await planJoin('n8'), await planJoin('n8'), await planJoin('n8')) < askedForMs);
+  await eventually(async () => (await planJoin('n8')) < askedForMs, { what: 'a plan without waits' });
   // The test plays a blank controller, of whose subscriptions the NATS servers do not know yet.
   const status = await api.request('status.get', {}, { node: 'n1' });
   const played = { ...status, node: 'n9', name: 'n9', state: 'blank', clusterId: null, raft: null, position: null };

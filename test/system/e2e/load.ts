@@ -2,6 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
+import type { TestProcess } from '../../support/cluster.js';
+import { eventually } from '../../support/wait.js';
 
 export interface Acknowledged {
   readonly id: string;
@@ -54,7 +56,7 @@ export function startLoad(api: ApiClient, writers: number, { label = 'load', pau
         const { position } = await api.request(
           'model.create',
           { kind: 'service', id, name: id, spec: {} },
-          { timeoutMs: 30_000 },
+          { timeoutMs: 60_000 },
         );
         note({ id, index: position.index });
       } catch (error) {
@@ -80,4 +82,12 @@ export function startLoad(api: ApiClient, writers: number, { label = 'load', pau
       await Promise.all(running);
     },
   };
+}
+
+/** The router's log lines for services of a load, once it has logged `count` different ones. Logs are written in the background. */
+export async function creationsIn(router: Pick<TestProcess, 'logs'>, count: number): Promise<readonly string[]> {
+  const logged = (): readonly string[] => router.logs().match(/service load-\S+ created/g) ?? [];
+  const different = (): number => new Set(logged()).size;
+  await eventually(() => different() >= count, { what: `the router to log ${count} services`, show: different });
+  return logged();
 }

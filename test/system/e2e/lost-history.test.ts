@@ -3,8 +3,8 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { comparable, type Position } from '../../../messaging/position.js';
+import { callWorkflow } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
-import { runQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -55,7 +55,7 @@ test.serial('all controllers came back from older copies: routers that were ahea
   await followed(cluster, before);
   const quorate = async (...args: readonly string[]): Promise<void> => {
     const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-    const { code, stderr } = await runQuorate([...args, ...reach], { timeoutMs: slowMs });
+    const { code, stderr } = await callWorkflow([...args, ...reach], { timeoutMs: slowMs });
     t.is(code, 0, stderr);
   };
   await quorate('snapshot', 'create', '--node', 'n1', '--name', 'newest.snapshot');

@@ -97,7 +97,6 @@ async function isExactly(t: ExecutionContext, cluster: TestCluster, node: string
 let cluster: TestCluster;
 test.before(async () => {
   cluster = await startCluster({ controllers: 1, natsConfig: users });
-  await cluster.waitUntil((all) => (all.get('n1')?.gates.length ?? 0) > 0, 'the gates to be raised', patienceMs);
 });
 
 for (const [place, candidate] of candidates.entries()) {
@@ -126,11 +125,10 @@ test.serial(
     const second = await startCandidate(cluster, 'twin', {});
     first.resume();
     await isExactly(t, cluster, 'twin', { check: 'candidate-id-unique', says: /two processes use the id twin/ });
-    const { alarms } = await cluster.api.request('status.get', {}, { node: 'twin' });
-    t.deepEqual(
-      alarms.map(({ code }) => code),
-      ['id-in-use'],
-    );
+    const isAlarmed = async () =>
+      (await cluster.api.request('status.get', {}, { node: 'twin' })).alarms.map(({ code }) => code).join() ===
+      'id-in-use';
+    await eventually(isAlarmed, { what: 'the alarm id-in-use, and no other' });
     await Promise.all([first.kill(), second.kill()]);
   },
 );
@@ -183,8 +181,9 @@ test.serial(
     t.regex((await says('ok')).sentence, /1 router online knows all controllers/);
     const more = await startCandidate(cluster, 'more', {});
     cluster.pause('r1');
-    await cluster.run({ workflow: 'join', node: 'more', role: 'learner' }, patienceMs);
-    t.regex((await says('warn')).sentence, /1 router has not received the current list of controllers yet: r1/);
+    // The paused router counts only until it is offline, so the check is asked during the join.
+    const [warned] = await Promise.all([says('warn'), cluster.join('more', 'learner')]);
+    t.regex(warned.sentence, /1 router has not received the current list of controllers yet: r1/);
     cluster.resume('r1');
     t.regex((await says('ok')).sentence, /1 router online knows all controllers/);
     await cluster.run({ workflow: 'remove', node: 'more' }, patienceMs);

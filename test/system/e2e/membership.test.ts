@@ -1,14 +1,14 @@
 /** The workflows of membership on real processes, under load: nothing reports success before its effect was seen. */
 import test from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
-import { startCluster, startOperation } from '../../support/cluster.js';
+import { startCluster, startOperation, steadyLeader } from '../../support/cluster.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { ended } from '../restore/support.js';
 import { startLoad } from './load.js';
 
 const step = scenario();
-const cluster = await startCluster();
+const cluster = await startCluster({ nodeArguments: steadyLeader });
 const load = startLoad(cluster.api, 1);
 const events: string[] = [];
 cluster.api.watchEvents((event) => events.push('eventType' in event ? event.eventType : ''), 'cluster.>');
@@ -46,8 +46,7 @@ step('a blank controller takes no request that is meant for any member', async (
 });
 
 step('the leader is killed in the middle of a join: the next one finishes it', async (t) => {
-  const leader = await cluster.leader();
-  const { id } = await startOperation(cluster.api, { workflow: 'join', node: 'n4' });
+  const { id, runner: leader } = await startOperation(cluster.api, { workflow: 'join', node: 'n4' });
   await cluster.kill(leader);
   const operation = await ended(cluster.api, id);
   t.is(operation.state, 'done', JSON.stringify(operation.error));

@@ -13,7 +13,7 @@ import { startNatsServer } from '../../support/nats.js';
 import { type RunningProcess, startProcess, startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { startLoad } from './load.js';
+import { creationsIn, startLoad } from './load.js';
 
 /**
  * `QUORATE_MIGRATION_STEPS=all` kills at each of them; without it, at those inside the exchange, which no record shows: at the
@@ -136,7 +136,7 @@ test('killed at any step, it starts in the old mode or in the new one, and nothi
     async () => (await api.request('routers.list', {})).routers.find(({ inSync }) => inSync),
     { what: 'the router to be in sync' },
   );
-  const created = router.logs().match(/service load-\S+ created/g) ?? [];
+  const created = await creationsIn(router, held.length);
   t.is(new Set(created).size, held.length, 'the router has seen everything');
   t.is(created.length, held.length, 'and applied nothing twice');
   t.is(view.counters['conflicts'], 0);

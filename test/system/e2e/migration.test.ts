@@ -13,7 +13,7 @@ import { startCluster } from '../../support/cluster.js';
 import { scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { type Load, startLoad } from './load.js';
+import { creationsIn, type Load, startLoad } from './load.js';
 
 const routers = ['r1'];
 
@@ -44,11 +44,7 @@ async function nothingLost(t: ExecutionContext, load: Load): Promise<void> {
     'all that was acknowledged is in the model',
   );
   for (const id of routers) {
-    const created =
-      cluster
-        .router(id)
-        .logs()
-        .match(/service load-\S+ created/g) ?? [];
+    const created = await creationsIn(cluster.router(id), held.length);
     t.is(new Set(created).size, held.length, `${id} has seen everything`);
     t.is(created.length, held.length, `${id} has applied nothing twice`);
   }

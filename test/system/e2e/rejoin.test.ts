@@ -12,17 +12,6 @@ async function write(cluster: TestCluster, id: string): Promise<void> {
   await cluster.api.request('model.create', { kind: 'service', id, name: id, spec: {} });
 }
 
-async function startWithGate(): Promise<TestCluster> {
-  const cluster = await startCluster();
-  await cluster.waitUntil(
-    (all) => [...all.values()].every(({ gates }) => gates.includes('id-reuse')),
-    'the gate to be raised',
-    patienceMs,
-  );
-  await cluster.agrees();
-  return cluster;
-}
-
 /** Moves the directory of a stopped controller away, and returns its new place. */
 function takeDirectory(cluster: TestCluster, id: string): string {
   const { dataDirectory } = cluster.node(id);
@@ -57,7 +46,7 @@ async function isNeededVoter(cluster: TestCluster, id: string, other: string): P
 
 test.serial('after a removal an operator joins the id again, and the old directory does no harm', async (t) => {
   t.timeout(240_000);
-  const cluster = await startWithGate();
+  const cluster = await startCluster();
   t.teardown(() => cluster.end());
   await write(cluster, 'before');
   await cluster.kill('n3');
@@ -98,7 +87,7 @@ test.serial('after a removal an operator joins the id again, and the old directo
 
 test.serial('after a recovery the lost ids are joined again, and their old directories stay behind', async (t) => {
   t.timeout(240_000);
-  const cluster = await startWithGate();
+  const cluster = await startCluster();
   t.teardown(() => cluster.end());
   await write(cluster, 'before');
   await cluster.agrees();

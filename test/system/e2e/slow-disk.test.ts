@@ -22,7 +22,8 @@ onSlowDisks('with syncs of 1.2 s the cluster takes writes, names the disks, and 
     cluster,
     // One write needs only a majority, so the third member may acknowledge later.
     'three slow disks that all take writes',
-    (health) => nodesWith(health, 'disk-slow') === 'n1 n2 n3' && health.failuresSurvived === 1,
+    (health) =>
+      nodesWith(health, 'disk-slow') === 'n1 n2 n3' && health.failuresSurvived === 1 && health.takesWrites === true,
   );
   t.like(slow, { level: 'warn', takesWrites: true });
   await cluster.kill(await cluster.leader());

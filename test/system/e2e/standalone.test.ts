@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { startLoad } from './load.js';
+import { creationsIn, startLoad } from './load.js';
 
 const cluster = await startCluster({ standalone: true, routers: 1 });
 test.after.always(() => cluster.end());
@@ -92,10 +92,7 @@ test.serial(
     );
     t.is(routers[0]?.counters['conflicts'], 0);
     t.is(
-      cluster
-        .router('r1')
-        .logs()
-        .match(/service load-\S+ created/g)?.length,
+      (await creationsIn(cluster.router('r1'), load.acknowledged.length)).length,
       load.acknowledged.length,
       'each applied once',
     );

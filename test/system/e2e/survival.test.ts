@@ -1,10 +1,12 @@
 /** Real processes, killed: writes go on, and what was acknowledged is there on every member, in one order. */
 import test, { type ExecutionContext } from 'ava';
-import { startCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { type Load, startLoad } from './load.js';
 
 const members = ['n1', 'n2', 'n3'];
-const cluster = await startCluster({ nodeArguments: ['--compact-every', '60', '--compact-keep', '20'] });
+const cluster = await startCluster({
+  nodeArguments: [...steadyLeader, '--compact-every', '60', '--compact-keep', '20'],
+});
 test.after.always(() => cluster.end());
 
 /** Every member holds every acknowledged write once, at the index that was acknowledged, in the same order as the others. */
@@ -27,7 +29,7 @@ async function everythingIsThere(t: ExecutionContext, load: Load): Promise<void>
 }
 
 const survives = test.macro(async (t, label: string, fault: (t: ExecutionContext, load: Load) => Promise<void>) => {
-  const load = startLoad(cluster.api, 8, { label, pauseMs: 10 });
+  const load = startLoad(cluster.api, 8, { label, pauseMs: 30 });
   await load.progress(40);
   await fault(t, load);
   await load.progress(40);

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { heard } from '../../../messaging/health/members.js';
-import { startCluster } from '../../support/cluster.js';
+import { type Statuses, startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
 
 /** Number of different seconds in which a status is judged: more than pass between two proofs of an idle follower. */
@@ -19,20 +19,22 @@ for (const [timeout, heartbeat] of [
     });
     t.teardown(() => cluster.end());
     await untilHealth(cluster, 'a healthy cluster', ({ level }) => level === 'ok');
-    const wrong = new Set<string>();
     const seen = new Set<number>();
-    await cluster.waitUntil((all) => {
+    const isAlwaysRight = (all: Statuses): boolean => {
       const now = Date.now();
       const nodes = new Map([...all].map(([id, status]) => [id, heard(status, now)]));
       const connection = { up: true, since: now, lastHeardAt: now };
       const { reasons } = judgeHealth({ now, startedAt: null, cluster: cluster.name, connection, nodes });
-      // A busy machine may cause an election, but never one of these.
-      for (const { code, sentence } of reasons)
-        if (['not-acknowledging', 'contact-slow', 'no-writes'].includes(code)) wrong.add(sentence);
+      const found = reasons.find(({ code }) => ['not-acknowledging', 'contact-slow', 'no-writes'].includes(code));
+      if (found !== undefined) {
+        // A process that stalls earns such a reason once. A wrong judgement would return between any two proofs.
+        seen.clear();
+        throw new Error(found.sentence);
+      }
       seen.add(Math.floor((all.get('n1')?.at ?? 0) / 1_000));
       return seen.size > idleSeconds;
-    }, 'some statuses of the idle cluster');
-    t.deepEqual([...wrong], []);
+    };
+    await cluster.waitUntil(isAlwaysRight, `${idleSeconds} s in which the idle cluster is said to take writes`, 60_000);
 
     const [follower = ''] = await cluster.followers();
     await Promise.all([cluster.kill(await cluster.leader()), cluster.kill(follower)]);

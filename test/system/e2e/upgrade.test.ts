@@ -13,7 +13,8 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import { endpointFileName, readEndpointFile } from '../../../messaging/router/endpoint-file.js';
 import { endpointListSchema, heartbeatSchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { type Launch, startCluster, type TestCluster } from '../../support/cluster.js';
+import { type Launch, startCluster, startOperation, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { wholeLines } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
@@ -63,9 +64,7 @@ class Witness {
 }
 
 const linesOf = (cluster: TestCluster, router: string): { message: string; index?: number; id?: string }[] =>
-  cluster
-    .router(router)
-    .logs()
+  wholeLines(cluster.router(router).logs())
     .split('\n')
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as { message: string });
@@ -102,7 +101,12 @@ const restarts = oldBuild === undefined ? ids : ['n1', 'n2', 'n3', 'n1', 'n2', '
 
 test('a rolling upgrade, routers first: no router is without controllers, none loses contact, nothing is lost', async (t) => {
   t.timeout(10 * patienceMs);
-  const cluster = await startCluster({ controllers: 3, routers: 3, launch: older });
+  const cluster = await startCluster({
+    controllers: 3,
+    routers: 3,
+    launch: older,
+    nodeArguments: oldBuild === undefined ? steadyLeader : [],
+  });
   const witness = new Witness(cluster);
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   const load = startLoad(cluster.api, 1, { label: 'upgrade' });
@@ -114,7 +118,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   await cluster.restart('r1', newer);
   await cluster.restart('r2', newer);
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
-  t.regex(cluster.router('r1').logs(), /the configured list of servers is used.*is empty/);
+  await cluster.router('r1').process?.waitForLog(/the configured list of servers is used.*is empty/);
 
   // One controller of three; then, mixed, all three again, each as the version that it is.
   const [first = 'n2'] = [...(await cluster.followers())].reverse();
@@ -184,6 +188,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   );
 
   // r3 ran through it all: it never had to look for a controller again, and had every write exactly once, in order.
+  await cluster.router('r3').process?.waitForLog(`service ${load.acknowledged.at(-1)?.id} created`);
   const lines = linesOf(cluster, 'r3');
   const phases = lines
     .map(({ message }) => message)
@@ -230,13 +235,13 @@ const someEntity = {
 /** The operation says when to stop it, and believes only what it says when it is back. */
 async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node: string): Promise<void> {
   const parameters = { workflow: 'upgrade', node, from: null } as const;
-  const { id } = await cluster.api.request('operation.start', parameters, { timeoutMs: patienceMs });
+  const { id } = await startOperation(cluster.api, parameters);
   const record = () => cluster.api.request('operation.get', { id }, { timeoutMs: patienceMs });
   await eventually(async () => (await record()).steps.some(({ detail }) => detail.startsWith(`stop ${node}`)), {
     what: `the upgrade of ${node} to ask for its end`,
     timeoutMs: patienceMs,
   });
-  t.not(await cluster.leader(patienceMs), node, 'leadership went elsewhere first');
+  t.not((await cluster.api.request('members.list', {})).leader, node, 'leadership went elsewhere first');
   await cluster.restart(node, newer);
   const ended = await eventually(
     async () => {

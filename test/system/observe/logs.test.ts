@@ -10,8 +10,8 @@ import { createLog, type Log } from '../../../node/server/log/index.js';
 import { LogLevels } from '../../../node/server/log/levels.js';
 import { OperationLog } from '../../../node/server/operations/log.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { startCluster } from '../../support/cluster.js';
-import { runQuorate } from '../../support/process.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const waitMs = 30_000;
@@ -214,7 +214,7 @@ test.serial(
   'a running controller: ids of requests and operations, the term, and the level by command and by signal',
   async (t) => {
     t.timeout(240_000);
-    const cluster = await startCluster({ controllers: 2, joined: true });
+    const cluster = await startCluster({ controllers: 2, joined: true, nodeArguments: steadyLeader });
     try {
       const client = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
       const leader = await cluster.leader();
@@ -225,6 +225,7 @@ test.serial(
           .split('\n')
           .filter((line) => line.startsWith('{') && line.endsWith('}'))
           .map((line) => JSON.parse(line) as Record<string, unknown>);
+      await cluster.node(leader).process?.waitForLog(/"state":"done".*\n/);
       const joined = linesOf(leader).filter(({ message }) => message === 'operation');
       t.true(joined.length >= 4, 'the join that made the cluster');
       t.regex(String(joined[0]?.['operationId']), /^[0-9a-f-]{36}$/);
@@ -232,7 +233,7 @@ test.serial(
       t.is(typeof joined[0]?.['term'], 'number');
 
       const run = (...args: readonly string[]) =>
-        runQuorate(['log-level', leader, ...args, ...client], { timeoutMs: 60_000 });
+        callQuorate(['log-level', leader, ...args, ...client], { timeoutMs: 60_000 });
       const set = await run('debug', '--for', '10m', '--json');
       t.is(set.code, 0, set.stderr);
       t.like(JSON.parse(set.stdout), { node: leader, level: 'debug' });

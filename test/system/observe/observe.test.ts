@@ -14,7 +14,7 @@ import { connectionsMax, type HttpServer, openHttp, text } from '../../../node/s
 import { Observer } from '../../../node/server/observe/index.js';
 import { metrics } from '../../../node/server/observe/metrics.js';
 import { findTool, toolPath } from '../../support/checkout.js';
-import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
 import { runProcess, runQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
@@ -156,8 +156,10 @@ test('a default that is taken gives way to the next port; an address that was gi
   await t.throwsAsync(openHttp({ type: 'address', host: '127.0.0.1', port: taken }, routes), {
     message: `another process listens on 127.0.0.1:${taken}`,
   });
-  await t.throwsAsync(openHttp({ type: 'address', host: 'no.such.host.invalid', port: 1 }, routes), {
-    message: /cannot be served on no\.such\.host\.invalid:1/,
+  // Too long for a name, so no name server is asked.
+  const host = `${'x'.repeat(64)}.invalid`;
+  await t.throwsAsync(openHttp({ type: 'address', host, port: 1 }, routes), {
+    message: /cannot be served on x+\.invalid:1/,
   });
   await first?.close();
   await second?.close();
@@ -237,7 +239,11 @@ test.serial(
   'three controllers: what they serve while all is well, while one waits, and while the quorum is lost',
   async (t) => {
     t.timeout(300_000);
-    const cluster = await startCluster({ joined: true, routers: 1, nodeArguments: ['--http', '127.0.0.1:0'] });
+    const cluster = await startCluster({
+      joined: true,
+      routers: 1,
+      nodeArguments: [...steadyLeader, '--http', '127.0.0.1:0'],
+    });
     try {
       const leader = await cluster.leader();
       const [follower = '', other = ''] = await cluster.followers();
@@ -249,7 +255,10 @@ test.serial(
           tags: {},
           spec: {},
         });
-      await t.throwsAsync(cluster.api.request('model.get', { kind: 'service', id: 'nobody' }), { message: /nobody/ });
+
+      await t.throwsAsync(cluster.api.request('model.get', { kind: 'service', id: 'nobody' }), {
+        message: /nobody/,
+      });
       await cluster.agrees();
 
       t.deepEqual(await ask(await addressOf(cluster, leader), '/livez'), { status: 200, body: 'ok\n' });
@@ -308,14 +317,17 @@ test.serial(
       await cluster.stop('n4');
 
       const terms = before.get('quorate_raft_term') ?? 0;
+      const address = await addressOf(cluster, leader);
       await cluster.kill(leader);
-      await t.throwsAsync(ask(cluster.statuses().get(leader)?.http ?? '127.0.0.1:1', '/livez'), {
-        code: 'ECONNREFUSED',
-      });
+      await t.throwsAsync(ask(address, '/livez'), { code: 'ECONNREFUSED' });
       const successor = await cluster.leader(waitMs);
-      const after = await metricsOf(cluster, successor);
-      t.true((after.get('quorate_raft_term') ?? 0) > terms);
-      t.is((await ask(await addressOf(cluster, successor), '/readyz')).status, 200);
+      // Metrics are cached for a tenth of a second.
+      await eventually(async () => ((await metricsOf(cluster, successor)).get('quorate_raft_term') ?? 0) > terms, {
+        what: 'a later term',
+      });
+      await eventually(async () => (await ask(await addressOf(cluster, successor), '/readyz')).status === 200, {
+        what: 'the successor to be ready',
+      });
       await eventually(async () => (await metricsOf(cluster, successor)).get('quorate_raft_voters_active') === 2, {
         what: 'the silent voter to be missed',
         timeoutMs: waitMs,

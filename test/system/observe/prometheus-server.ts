@@ -1,9 +1,9 @@
 /** A real Prometheus, with the rules that are shipped, asked over its HTTP API. */
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import path from 'node:path';
 import * as z from 'zod';
 import { toolPath } from '../../support/checkout.js';
+import { reservePort } from '../../support/ports.js';
 import { type RunningProcess, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -58,7 +58,7 @@ export async function startPrometheus(targets: readonly string[]): Promise<Prome
       scrape_configs: [job],
     }),
   );
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await reservePort()}`;
   const running = await startProcess(toolPath('prometheus'), [
     `--config.file=${configuration}`,
     `--storage.tsdb.path=${path.join(directory, 'data')}`,
@@ -105,16 +105,4 @@ async function askApi<T>(address: string, what: string, schema: z.ZodType<T>): P
   const { status, error, data } = answerSchema.parse(await response.json());
   if (status !== 'success') throw new Error(`${what}: ${error}`);
   return schema.parse(data);
-}
-
-/** A port that was free a moment ago. */
-function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const bound = server.address();
-      server.close(() => resolve(bound !== null && typeof bound === 'object' ? bound.port : 0));
-    });
-  });
 }

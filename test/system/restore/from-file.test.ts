@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { otherModel } from '../../core/storage/restore-contract.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, callWorkflow } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { type FinishedProcess, startQuorate } from '../../support/process.js';
@@ -82,7 +82,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   t.regex(beside.stderr, /the cluster burned already exists: ctrl9 .*\(cluster-exists\)/);
   await other.kill();
   const first = await startQuorate(start.split(' '), { name: 'ctrl1' });
-  await startQuorate([...reached, '--id', 'ctrl2', '--data-dir', temporaryDirectory('ctrl2')]);
+  const second = await startQuorate([...reached, '--id', 'ctrl2', '--data-dir', temporaryDirectory('ctrl2')]);
   const listed = await api.request('model.list', { kind: 'service', limit: 10 }, { timeoutMs: slowMs });
   t.deepEqual(
     listed.entities.map(({ id }) => id),
@@ -109,7 +109,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
       ['no-such-cluster', 'ok'],
     ],
   );
-  const joined = await callQuorate(['members', 'join', 'ctrl2', '--yes', '--cluster', cluster, '--nats', natsUrl], {
+  const joined = await callWorkflow(['members', 'join', 'ctrl2', '--yes', '--cluster', cluster, '--nats', natsUrl], {
     timeoutMs: slowMs,
   });
   t.is(joined.code, 0, joined.stderr);
@@ -119,7 +119,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   t.regex(again.stderr, /\((data-dir-locked|cluster-exists)\)/);
   await first.stop();
   t.regex((await begin(file)).stderr, /\(not-blank\)/);
-  await running.end();
+  await Promise.all([second.stop(), running.end()]);
 });
 
 test('ended at any moment of it, the same command begins again or says that it is done', async (t) => {

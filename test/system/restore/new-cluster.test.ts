@@ -71,7 +71,13 @@ test('a blank controller begins a new cluster on a file, and the others join', a
     (await api.request('members.list', {})).members.map(({ id, role }) => `${id} ${role}`),
     ['n1 voter'],
   );
-  const { operations } = await api.request('operation.list', {});
+  const operations = await eventually(
+    async () => {
+      const { operations: listed } = await api.request('operation.list', {});
+      return listed.length > 0 && listed;
+    },
+    { what: 'the record of how it began' },
+  );
   t.deepEqual(
     operations.map(({ parameters, requestedBy }) => [parameters.workflow, requestedBy]),
     [['new-cluster', 'n1']],

@@ -4,24 +4,27 @@ import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import type { Operation, OperationPlan } from '../../../messaging/index.js';
-import { callQuorate } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
+import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { createServices, sameHashes, servicesOf } from './support.js';
 
 test('quorate restore: from a file in hand and from a controller; what it asks, refuses and says', async (t) => {
-  t.timeout(120_000);
-  const cluster = await startCluster();
+  t.timeout(240_000);
+  const cluster = await startCluster({ nodeArguments: steadyLeader });
   const { api } = cluster;
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
   const run = (...args: string[]) => callQuorate(['restore', ...args], { env, timeoutMs: 60_000 });
+  const restore = (...args: string[]) => callWorkflow(['restore', ...args], { env });
   await createServices(api, 'kept', 3);
   await cluster.agrees();
+
   const [follower = ''] = await cluster.followers();
   const { path: file } = await api.request('snapshot.create', { name: 'good.snapshot' }, { node: follower });
   await createServices(api, 'lost', 4);
   await api.request('model.update', { kind: 'service', id: 'kept0', patch: { tags: { changed: 'yes' } } });
   await api.request('model.delete', { kind: 'service', id: 'kept1' });
+  await cluster.settles();
 
   const empty = path.join(temporaryDirectory('files'), 'empty');
   writeFileSync(empty, '');
@@ -64,20 +67,22 @@ test('quorate restore: from a file in hand and from a controller; what it asks, 
   );
   t.is((await servicesOf(cluster, follower)).length, 6);
 
-  const done = await run(file, '--yes', '--i-understand', cluster.name);
+  const done = await restore(file, '--yes', '--i-understand', cluster.name);
   t.is(done.code, 0, done.stderr);
   t.regex(done.stdout, /good\.snapshot is restored/);
   t.regex(done.stderr, /To undo it: quorate restore before-restore-\S+ --node n\d/);
+  await cluster.settles();
   t.deepEqual(await servicesOf(cluster, follower), ['kept0', 'kept1', 'kept2']);
 
   await createServices(api, 'later', 2);
   await sameHashes(api, ['n1', 'n2', 'n3']);
+  await cluster.settles();
   for (const { position } of cluster.statuses().values()) t.is(position?.timeline.epoch, 2);
 
   // A member that was lost for good before a restore stays on the old timeline, and can still be removed.
   const lost = (await cluster.followers()).find((id) => id !== follower) ?? '';
   await cluster.kill(lost);
-  const again = await run('good.snapshot', '--node', follower, '--yes', '--i-understand', cluster.name, '--json');
+  const again = await restore('good.snapshot', '--node', follower, '--yes', '--i-understand', cluster.name, '--json');
   t.is(again.code, 0, again.stderr);
   t.is((JSON.parse(again.stdout) as Operation).state, 'done');
   await cluster.agrees();

@@ -1,10 +1,12 @@
 /** A restore on real processes while clients write, routers follow, and a member is away and comes back. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { connectRouter } from '../../../messaging/router/client.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
-import { startCluster } from '../../support/cluster.js';
+import { startCluster, startOperation, steadyLeader } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { createServices, ended, fileAt, sameHashes, servicesOf, stage } from './support.js';
@@ -13,7 +15,7 @@ const slowMs = 120_000;
 
 test('writers are told to wait and lose nothing, routers take the new model, who was away takes it as a snapshot', async (t) => {
   t.timeout(300_000);
-  const cluster = await startCluster();
+  const cluster = await startCluster({ nodeArguments: steadyLeader });
   const { api } = cluster;
   await createServices(api, 'kept', 30);
   await cluster.agrees(slowMs);
@@ -42,15 +44,12 @@ test('writers are told to wait and lose nothing, routers take the new model, who
         { timeoutMs: slowMs },
       );
       acknowledged.push({ id, epoch: position.timeline.epoch, index: position.index });
+      await sleep(20);
     }
   })();
   await eventually(() => acknowledged.length > 20, { what: 'writes', timeoutMs: slowMs });
   const parameters = await stage(api, fileAt(made.path));
-  await eventually(async () => (await api.request('operation.plan', parameters)).mayRun, {
-    what: 'it may run',
-    timeoutMs: slowMs,
-  });
-  const { id } = await api.request('operation.start', parameters, { timeoutMs: slowMs });
+  const { id } = await startOperation(api, parameters);
   const operation = await ended(api, id, slowMs);
   t.is(operation.state, 'done', operation.error?.message);
   const epochNow = 2;
@@ -68,6 +67,7 @@ test('writers are told to wait and lose nothing, routers take the new model, who
   const { manifest } = inspectSnapshot(backupPath);
   t.is(manifest.countByKind['service'], 30 + old.length, 'all that was ever acknowledged is in the backup');
   const after = acknowledged.filter(({ epoch }) => epoch === epochNow).map((each) => each.id);
+  await cluster.settles(slowMs);
   const present = await servicesOf(cluster, leader);
   t.deepEqual(present.filter((each) => each.startsWith('written')).length, after.length);
   for (const each of after) t.true(present.includes(each), each);

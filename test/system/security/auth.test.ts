@@ -13,7 +13,8 @@ import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { json, payloadKinds } from '../../faults/fuzz/payloads.js';
 import { messageOf } from '../../faults/fuzz/sender.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, callWorkflow } from '../../support/cli.js';
+import { steadyLeader } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
@@ -144,6 +145,7 @@ const running = (async () => {
   const seed = (role: 'controller' | 'operator', name: string) => ['--nkey-seed-file', store.seedFile({ role, name })];
   const controller = await startQuorate([
     ...['node', '--id', 'ctrl1', '--data-dir', temporaryDirectory('ctrl1'), '--bootstrap', '--http', 'off'],
+    ...steadyLeader,
     ...common,
     ...seed('controller', 'ctrl1'),
   ]);
@@ -164,7 +166,7 @@ test.serial('an operator who is added may look, and one who only looks may not c
   t.like(JSON.parse(added.stdout), { access: 'read-only', seen: true, reload: { done: true } });
   const as = ['--as', 'carol', ...common, ...seed('operator', 'carol')];
   t.is((await run('members', ...as)).code, 0);
-  const written = await run('model', 'create', 'service', '--name', 'web', ...as, '--timeout', '2s');
+  const written = await run('model', 'create', 'service', '--name', 'web', ...as);
   t.is(written.code, 1);
   t.regex(written.stderr, /nats-refused/);
   // Her key does not speak for another operator.
@@ -347,26 +349,21 @@ test.serial(
     t.is((await run('auth', 'add', 'controller', 'ctrl2', ...auth)).code, 0);
     const second = await startQuorate([
       ...['node', '--id', 'ctrl2', '--data-dir', temporaryDirectory('ctrl2'), '--http', 'off'],
+      ...steadyLeader,
       ...common,
       ...seed('controller', 'ctrl2'),
     ]);
     await second.waitForLog('waiting to be joined');
     const as = ['--as', 'alice', ...common, ...seed('operator', 'alice'), '--timeout', '60s'];
-    // The checks refuse a join while a busy machine makes round trips or syncs slow.
-    await eventually(async () => (await run('members', 'join', 'ctrl2', '--yes', ...as)).code === 0, {
-      what: 'the join',
-      timeoutMs: 90_000,
-      intervalMs: 500,
-      show: second.logs,
-    });
     for (const words of [
+      ['members', 'join', 'ctrl2', '--yes'],
       ['verify'],
       ['snapshot', 'create', '--node', 'ctrl1'],
       ['members', 'transfer', 'ctrl2', '--yes'],
       ['model', 'create', 'service', '--name', 'by-the-second'],
       ['status', '--json'],
     ]) {
-      const { code, stderr } = await run(...words, ...as);
+      const { code, stderr } = await callWorkflow([...words, ...as]);
       // Two voters are a warning.
       t.is(code, 0, `${words.join(' ')}: ${stderr}\n${second.logs()}`);
     }
@@ -447,7 +444,7 @@ test('a controller that runs with --insecure says so in its status, in the first
     { what: 'its status', timeoutMs: 60_000, show: controller.logs },
   );
   t.regex(status.split('\n').slice(0, 4).join('\n'), /INSECURE: n1 uses NATS without authentication and without TLS/);
-  t.regex(controller.logs(), /"code":"insecure"/);
+  await controller.waitForLog('"code":"insecure"');
   await controller.stop();
   await nats.stop();
 });
@@ -480,6 +477,7 @@ test('a client that holds a token and sends anything else is refused, fills no l
     }
   await connection.flush();
   await eventually(() => answered >= kinds.length * 8, { what: 'each to be answered', show: registrar.logs });
+  await registrar.waitForLog('is not enrolled');
   const seconds = (performance.now() - beganAt) / 1000;
   const refusals = registrar
     .logs()

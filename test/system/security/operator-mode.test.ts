@@ -18,7 +18,8 @@ import { endpointFileName, writeEndpointFile } from '../../../messaging/router/e
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
-import { freePorts, hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
+import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
+import { reservePort } from '../../support/ports.js';
 import { startQuorate } from '../../support/process.js';
 import { eventually, within } from '../../support/wait.js';
 import {
@@ -201,7 +202,7 @@ test('a leaf node carries its routers and nothing else, hears revocations, and a
   t.timeout(180_000);
   const { auth, alice, client, store, connect } = await world();
   const folder = path.join(store.directory, 'leaves', 'site1');
-  const [port] = await freePorts(1);
+  const port = await reservePort();
   const routers = ['edge-4', ...Array.from({ length: 31 }, (_, index) => `${index}`.padStart(64, 'r'))];
   const where = ['--host', '127.0.0.9', '--port', `${port}`, '--nats-folder', folder, '--state-folder', folder];
   t.regex((await auth('leaf', 'site1', ...where, '--routers', [...routers, 'one-more'].join())).stderr, /too-large/);

@@ -9,6 +9,7 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { callQuorate } from '../../support/cli.js';
+import { steadyLeader } from '../../support/cluster.js';
 import { startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -34,7 +35,8 @@ async function startWorld() {
       startQuorate([
         ...['node', '--id', id, '--data-dir', temporaryDirectory(id), '--creds-file', credsOf(id), ...common],
         ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
-        ...['--election-timeout', '1s', ...(id === 'ctrl1' ? ['--bootstrap'] : [])],
+        ...steadyLeader,
+        ...(id === 'ctrl1' ? ['--bootstrap'] : []),
       ]),
     ),
   );

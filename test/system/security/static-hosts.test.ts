@@ -2,23 +2,25 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import ava from 'ava';
+import test from 'ava';
 import { AuthStore } from '../../../console/auth/store.js';
 import { findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
-import { freePorts, hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
+import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
+import { reservePort } from '../../support/ports.js';
 import { startQuorate } from '../../support/process.js';
+import { once, scenario } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
+const step = scenario(hasLoopbackHosts ? test.serial : test.serial.skip);
 const hosts = ['127.0.0.1', '127.0.0.2'];
 
 async function startWorld() {
   const root = temporaryDirectory('static');
   const store = new AuthStore(path.join(root, 'auth'));
   const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
-  const [port, clusterPort] = await freePorts(2);
+  const [port, clusterPort] = [await reservePort(), await reservePort()];
   await auth(
     'init',
     '--cluster',
@@ -77,19 +79,18 @@ async function startWorld() {
   });
   return { store, auth, admin, reloadOf, seedHere, seedOnHost };
 }
-let started: ReturnType<typeof startWorld> | undefined;
-const world = () => (started ??= startWorld());
+const world = once(startWorld);
 
 const enrol = (token: string, directory: string) =>
   callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
 
-test('the checks see the cluster although the servers have the accounts of an earlier release', async (t) => {
+step('the checks see the cluster although the servers have the accounts of an earlier release', async (t) => {
   t.timeout(180_000);
   const { auth } = await world();
   t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
 });
 
-test('without a reload command, each step of an enrolment says what to copy; with one, it just works', async (t) => {
+step('without a reload command, each step of an enrolment says what to copy; with one, it just works', async (t) => {
   t.timeout(180_000);
   const { auth, store, reloadOf } = await world();
   const copy = async (): Promise<void> => {
@@ -118,7 +119,7 @@ test('without a reload command, each step of an enrolment says what to copy; wit
   await registrar.stop();
 });
 
-test('a router whose key still works on a server gets no tick, and is disabled in the model', async (t) => {
+step('a router whose key still works on a server gets no tick, and is disabled in the model', async (t) => {
   t.timeout(120_000);
   const { auth, admin, reloadOf, store } = await world();
   const isDisabled = async (id: string): Promise<unknown> =>
@@ -143,17 +144,20 @@ test('a router whose key still works on a server gets no tick, and is disabled i
   t.regex((await retire('edge-2')).stdout, /^✔ router edge-2 is retired/);
 });
 
-test('a controller keeps its key while the cluster needs it, and still hears the other server after a rotation', async (t) => {
-  t.timeout(120_000);
-  const { auth, admin, seedHere, seedOnHost } = await world();
-  t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
-  t.true(existsSync(seedHere));
-  t.regex((await auth('revoke', 'controller', 'ctrl2')).stdout, /^✔/, 'it never was a member');
+step(
+  'a controller keeps its key while the cluster needs it, and still hears the other server after a rotation',
+  async (t) => {
+    t.timeout(120_000);
+    const { auth, admin, seedHere, seedOnHost } = await world();
+    t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
+    t.true(existsSync(seedHere));
+    t.regex((await auth('revoke', 'controller', 'ctrl2')).stdout, /^✔/, 'it never was a member');
 
-  t.regex((await auth('rotate', 'controller', 'ctrl1')).stderr, /its new key is in[\s\S]*--drop-old/);
-  t.is((await admin('members')).code, 0);
-  copyFileSync(seedHere, seedOnHost);
-  t.regex((await auth('rotate', 'controller', 'ctrl1', '--drop-old')).stdout, /^✔/);
-  const written = await admin('model', 'create', 'service', '--name', 'after-the-rotation');
-  t.is(written.code, 0, written.stderr);
-});
+    t.regex((await auth('rotate', 'controller', 'ctrl1')).stderr, /its new key is in[\s\S]*--drop-old/);
+    t.is((await admin('members')).code, 0);
+    copyFileSync(seedHere, seedOnHost);
+    t.regex((await auth('rotate', 'controller', 'ctrl1', '--drop-old')).stdout, /^✔/);
+    const written = await admin('model', 'create', 'service', '--name', 'after-the-rotation');
+    t.is(written.code, 0, written.stderr);
+  },
+);
