@@ -134,10 +134,11 @@ function mayJoinMore(before: Entity | undefined, after: Entity): boolean {
   return (['serviceRoles', 'identityRoles'] as const).some((side) => {
     const now = rolesOf(after, side);
     const were = before === undefined ? new Set<string>() : rolesOf(before, side);
-    if (selectionOf(after, side).semantic === 'AnyOf') return [...now].some((role) => !were.has(role));
-    // For `AllOf`, removing an attribute selects more entities.
-    const wasAllOf = before !== undefined && selectionOf(before, side).semantic === 'AllOf';
-    return now.size > 0 && (!wasAllOf || now.size !== were.size || [...now].some((role) => !were.has(role)));
+    if (now.size === 0) return false;
+    if (before === undefined || [...now].some((role) => !were.has(role))) return true;
+    const { semantic } = selectionOf(after, side);
+    // The same roles may select more entities with the other semantic. For `AllOf`, so does removing an attribute.
+    return semantic !== selectionOf(before, side).semantic || (semantic === 'AllOf' && now.size !== were.size);
   });
 }
 

@@ -152,6 +152,29 @@ test('an entity that comes into the part is created for the application, one tha
   t.is(model.size, 0);
 });
 
+test('no change of a policy is applied that selects an entity which the router does not hold', (t) => {
+  const subsets = (of: readonly string[]) =>
+    Array.from({ length: 2 ** of.length }, (_, bits) => of.filter((_each, place) => (bits >> place) % 2 === 1));
+  const source = new ModelSource();
+  const self = source.put('router', 'r1').entity;
+  const services = subsets(['a', 'b']).map(
+    (roleAttributes, number) => source.put('service', `s${number}`, undefined, { roleAttributes }).entity,
+  );
+  const policies = subsets(['#a', '#b', '#all', '@s0']).flatMap((serviceRoles) =>
+    ['AnyOf', 'AllOf'].map(
+      (semantic) => source.put('policy', 'p', undefined, { semantic, serviceRoles, routerRoles: ['#all'] }).entity,
+    ),
+  );
+  const idsWith = (policy: Entity) => bySpecification([self, policy, ...services], 'r1').map(({ id }) => id);
+  const missed = policies.flatMap((before) =>
+    policies
+      .filter((entity) => partAfter(partOf('r1', [self, before]), { type: 'updated', entity }) !== null)
+      .filter((after) => idsWith(after).some((id) => !idsWith(before).includes(id)))
+      .map((after) => [before.spec, after.spec]),
+  );
+  t.deepEqual(missed, []);
+});
+
 test('a router that wants its own part only is kept right while entities enter and leave it', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('router', 'r1', undefined, { roleAttributes: ['eu'] });
