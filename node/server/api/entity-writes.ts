@@ -16,11 +16,11 @@ import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 
 export class EntityWrites {
   readonly #gates: GateCache;
-  readonly #model: Pick<ModelStore, 'get' | 'outcomeOf'>;
+  readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
   readonly #inFlight = new Idempotency(0);
   readonly schemas = new SchemaChecks();
 
-  constructor(gates: GateCache, model: Pick<ModelStore, 'get' | 'outcomeOf'>) {
+  constructor(gates: GateCache, model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>) {
     this.#gates = gates;
     this.#model = model;
   }
@@ -28,7 +28,7 @@ export class EntityWrites {
   /**
    * A request that is repeated while its change is in flight joins it, without another log entry.
    * @param isChecked the command has passed `schemas` already, and is proposed at once, which keeps the order of an undo
-   * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity`
+   * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity` | `paused`
    */
   propose(replica: Replica, command: EntityCommand, isChecked = false): Promise<ProposalOutcome> {
     if (isAboutConfigs(command) && !this.#gates.isRaised('typed-config'))
@@ -53,6 +53,8 @@ export class EntityWrites {
   }
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
+    // The model would refuse the change too, but with an entry. A migration fails if one is applied while it copies the model.
+    if (this.#model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
     const data = this.#encode(command);
     return new Promise((resolve) => replica.propose(data, resolve));
   }

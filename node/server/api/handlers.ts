@@ -147,8 +147,6 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   }
 
   async function write(command: EntityCommand, isChecked = false): Promise<ApiResult<'model.create'>> {
-    // The model would refuse the change too, but that would cost an entry of the log.
-    if (storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
     const outcome = outcomeOf(await writes.propose(replica(), command, isChecked));
     if (outcome.type !== 'changed') throw refusalOf(outcome);
     return resultOf(outcome.change);
