@@ -302,7 +302,7 @@ class Router:
         how = relation(self.held, position) if self.held else "other-history"
         if how == "conflict":
             self.alert("router.timeline.conflict", "error", "two histories claim one epoch")
-        if how in ("conflict", "older") or self.reached(position):
+        if how == "conflict" or self.reached(position):
             return
         if how == "same-history" and change["previousIndex"] <= self.held["index"]:
             self.apply(change)
@@ -320,14 +320,18 @@ class Router:
             self.pause()
 
     def reached(self, position):
-        return bool(self.held) and relation(self.held, position) == "same-history" and self.held["index"] >= position["index"]
+        how = self.held and relation(self.held, position)
+        return how == "older" or (how == "same-history" and self.held["index"] >= position["index"])
 
-    def apply(self, change):
+    def store(self, change):
         key = (change["entity"]["kind"], change["entity"]["id"])
         if change["type"] == "deleted":
             self.model.pop(key, None)
         else:
             self.model[key] = change["entity"]
+
+    def apply(self, change):
+        self.store(change)
         self.held = change["position"]
         self.offer(change["entity"], self.held)
 
@@ -384,8 +388,10 @@ class Router:
     def take_difference(self, reply):
         """A migration or restore began a new timeline exactly at the position that is held."""
         for change in reply["changes"]:
-            self.apply({**change, "position": reply["position"]})
+            self.store(change)
         self.held, self.failures = reply["position"], 0
+        for change in reply["changes"]:  # Only now, because the program must not see a mixture of two timelines.
+            self.offer(change["entity"], self.held)
         self.beat_at = min(self.beat_at, time.monotonic() + random.uniform(0, 0.25))
         print("continued with", len(reply["changes"]), "changes", flush=True)
         self.show()

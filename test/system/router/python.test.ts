@@ -2,11 +2,14 @@
  * The router in Python, written from docs/routers.md with its standard library alone, holds what the controllers hold.
  * promises-counted.test.ts takes it through a killed leader and a restore.
  */
+import { execFileSync } from 'node:child_process';
+import path from 'node:path';
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { rolloutText } from '../../../messaging/rollout.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { createWhenReady } from '../../../messaging/testing/create-entities.js';
+import { checkoutRoot } from '../../support/checkout.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { hasPython, startPythonRouter } from './support/python.js';
@@ -96,4 +99,18 @@ import { hasPython, startPythonRouter } from './support/python.js';
     what: 'its goodbye to be heard',
   });
   await cluster.end();
+});
+
+(hasPython ? test : test.skip)('its program sees a difference in one step, and the earlier timeline is done', (t) => {
+  const program = `
+import argparse, router
+at = lambda epoch: {"timeline": {"id": f"t{epoch}", "epoch": epoch}, "indexType": "raft", "index": 1}
+snake = router.Router(argparse.Namespace(cluster="test", id="snake", data_dir="no-such-folder"))
+snake.held, snake.configure = at(1), lambda key: print(len(snake.model))
+snake.show = snake.fetch_changes = lambda: None
+created = [{"type": "created", "entity": {"kind": "service", "id": id, "version": 1}} for id in "ab"]
+snake.take_difference({"position": at(3), "changes": created})
+print(snake.reached(at(2)))`;
+  const output = execFileSync('python3', ['-B', '-c', program], { cwd: path.join(checkoutRoot, 'deploy') });
+  t.is(output.toString(), '2\n2\ncontinued with 2 changes\nTrue\n');
 });
