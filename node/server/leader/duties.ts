@@ -221,7 +221,8 @@ export class LeaderDuties {
       // A controller that is joining is blank too, but names its cluster.
       if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node, meta);
       else alarms.clear(`lost-log.${status.node}`);
-      if (isMember) this.#describe(status);
+      // A migration needs a model that stands still while writes are paused.
+      if (isMember && meta.writesPausedBy === undefined) this.#describe(status);
     }
   }
 
@@ -241,6 +242,8 @@ export class LeaderDuties {
         // Only this answer proves an older version. After any other failure, the next attempt may succeed.
         if (code !== 'unknown-verb' && code !== 'unsupported-version')
           return log.warn('member-not-recalled', 'a blank member could not be called back', { node, error: message });
+        // A former leader would never clear the alarm.
+        if (this.#stopWatching === undefined) return;
         alarms.raise(`lost-log.${node}`, {
           code: 'lost-log',
           severity: 'error',

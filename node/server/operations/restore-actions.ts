@@ -70,7 +70,7 @@ export function createRestoreActions(
     return { file: await gatherFile(file), members: await Promise.all(members) };
   }
 
-  /** A backup from an earlier run of the same operation is still up to date, because writes have been paused since. */
+  /** Keeps the backup of an earlier run of the same step. In a restore it is up to date, because writes have been paused since. */
   async function backUp(name: string): Promise<string> {
     const path = join(sources.backupDirectory, name);
     if (existsSync(path)) await storage.inspectSnapshot(path);

@@ -20,6 +20,7 @@ import { workflowOf, workflows } from '../all.js';
 import { beginnings } from '../beginnings.js';
 import { type Check, cluster } from '../checks/index.js';
 import type { Workflow } from '../definition.js';
+import type { Facts } from '../facts.js';
 import { pollIntervalMs } from '../steps/waits.js';
 import { judgeCancel, judgeResume, type Requester, resumed } from './control.js';
 import { handOn, isKnown } from './hand-on.js';
@@ -52,7 +53,7 @@ export class OperationEngine {
 
   /** Runs all checks and describes the changes, without making any. */
   async plan(parameters: WorkflowParameters): Promise<OperationPlan> {
-    return planFrom(parameters, await this.actions.gather(parameters));
+    return planFrom(parameters, await this.gather(parameters));
   }
 
   /**
@@ -64,12 +65,10 @@ export class OperationEngine {
   async start(given: WorkflowParameters, by: Requester & { readonly id: string }): Promise<Operation> {
     const known = this.actions.operationRecord(by.id);
     if (known !== undefined) return repeated(known.operation, given);
-    const facts = await this.actions.gather(given);
+    const facts = await this.gather(given);
     // A retry of the same request may have begun the operation while the facts were gathered.
     const begun = this.actions.operationRecord(by.id);
     if (begun !== undefined) return repeated(begun.operation, given);
-    // A former leader must not judge by its facts. The client asks the new leader.
-    if (!this.actions.leadership().leading) throw new QuorateError('not-leader');
     const plan = planFrom(given, facts);
     if (!plan.mayRun) throw checkFailed(plan);
     const { parameters, findings, before, after } = plan;
@@ -210,11 +209,23 @@ export class OperationEngine {
   private async resumePlan(operation: Operation, how: 'anew' | 'forward' | 'back'): Promise<ResumePlan> {
     const { parameters } = operation;
     if (!isAsked(parameters)) throw new QuorateError('not-resumable', `${parameters.workflow} cannot be resumed`);
-    const facts = await this.actions.gather(parameters);
+    const facts = await this.gather(parameters);
     // Completed steps would make the workflow's own checks fail, so a partial resume runs only the checks of the cluster as a
     // whole.
     const plan = planFrom(parameters, facts, how === 'anew' ? undefined : generalChecks);
     return { ...plan, how, steps: how === 'anew' ? plan.steps : leftOf(operation) };
+  }
+
+  /**
+   * Only a leader knows the progress of the members, so the facts count only if this controller has led all the while.
+   * @throws QuorateError `not-leader`, after which the client asks the present leader
+   */
+  private async gather(parameters: WorkflowParameters): Promise<Facts> {
+    const { term } = this.actions.leadership();
+    const facts = await this.actions.gather(parameters);
+    const now = this.actions.leadership();
+    if (!now.leading || now.term !== term) throw new QuorateError('not-leader');
+    return facts;
   }
 
   private recordOf(id: string): OperationRecord {

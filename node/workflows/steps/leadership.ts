@@ -22,6 +22,8 @@ export async function handOver(work: Work, from: string, to: () => string | null
     await work.say(
       `transferring leadership to ${successor}${attempt === 1 ? '' : `, attempt ${attempt} of ${transferAttemptsMax}`}`,
     );
+    // A former leader would forward the request, and depose its successor.
+    work.checkpoint();
     last = `${successor} did not take over`;
     try {
       await actions.transferLeadership(successor);

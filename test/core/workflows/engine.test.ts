@@ -280,6 +280,16 @@ test('a leader that is deposed while it runs the checks records no operation', a
   t.deepEqual(world.store.records('operation'), []);
 });
 
+test('a leader that is deposed while it runs the checks gives no plan, even if it is elected again', async (t) => {
+  for (const leader of ['b', 'a']) {
+    const world = new World();
+    const refused = t.throwsAsync(world.controller('a').engine.plan(joinVoter), { code: 'not-leader' });
+    world.leader = leader;
+    world.term += 2;
+    await refused;
+  }
+});
+
 test('of two operations that start at once, one is refused', async (t) => {
   const world = new World();
   const { engine } = world.controller('a');

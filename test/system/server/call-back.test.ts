@@ -9,7 +9,7 @@ import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { fakeContext, type Given } from '../../support/context.js';
 
-async function alarmsAfter(failure: ErrorCode): Promise<readonly string[]> {
+async function alarmsAfter(failure: ErrorCode, isDeposed = false): Promise<readonly string[]> {
   const looks: (() => void)[] = [];
   const never = () => () => undefined;
   const every = (_intervalMs: number, look: () => void) => {
@@ -33,6 +33,7 @@ async function alarmsAfter(failure: ErrorCode): Promise<readonly string[]> {
   const duties = new LeaderDuties(context, parts as LeaderDutiesParts);
   duties.start();
   looks[0]?.();
+  if (isDeposed) duties.stop();
   await nextTurn();
   return context.alarms.list().map(({ code }) => code);
 }
@@ -41,4 +42,8 @@ test('only a member that does not know the request raises lost-log; a timeout do
   t.deepEqual(await alarmsAfter('unknown-verb'), ['lost-log']);
   t.deepEqual(await alarmsAfter('timeout'), []);
   t.deepEqual(await alarmsAfter('no-responders'), []);
+});
+
+test('a leader that is deposed before the answer raises no alarm', async (t) => {
+  t.deepEqual(await alarmsAfter('unknown-verb', true), []);
 });
