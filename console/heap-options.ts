@@ -22,12 +22,17 @@ export function heapOptions(given: string, heapLimitBytes: number): readonly str
   ];
 }
 
+/** Whether a setting names an inherited file descriptor, such as `--token-file /dev/fd/3`. A restart would close it. */
+export function namesDescriptor(argv: readonly string[], env: NodeJS.ProcessEnv): boolean {
+  return [...argv, ...Object.values(env)].some((value) => /\/(dev|proc\/self)\/fd\//.test(value ?? ''));
+}
+
 /** Returns only if the process goes on as it is. */
 export function restartWithHeapOptions(): void {
   const { execArgv, execPath, argv0, argv, env } = process;
   const added = heapOptions([...execArgv, env['NODE_OPTIONS'] ?? ''].join(' '), getHeapStatistics().heap_size_limit);
   // The channel to a parent that used `fork` would be lost.
-  if (added.length === 0 || process.send !== undefined) return;
+  if (added.length === 0 || process.send !== undefined || namesDescriptor(argv, env)) return;
   try {
     process.execve?.(execPath, [argv0, ...added, ...execArgv, ...argv.slice(1)], env);
   } catch {

@@ -34,6 +34,11 @@ export interface WriteOptions {
 /** Carries out one write with these options of its request. Returns the position of the change; null if nothing was changed. */
 export type Write<Item> = (item: Item, options: RequestOptions) => Promise<Position | null>;
 
+/** Indexes begin anew if a migration takes place during the command. */
+function isLater(position: Position, other: Position | null): boolean {
+  return other === null || (position.timeline.epoch - other.timeline.epoch || position.index - other.index) > 0;
+}
+
 export class Writes {
   /** Writes whose outcome is known. */
   done = 0;
@@ -84,7 +89,7 @@ export class Writes {
       const before = this.done;
       try {
         const position = await write(item, options);
-        if (position !== null && position.index > (this.position?.index ?? -1)) this.position = position;
+        if (position !== null && isLater(position, this.position)) this.position = position;
         this.done += 1;
         return onProgress(this.done);
       } catch (error) {

@@ -161,7 +161,8 @@ export const logCodes = {
   'recovery-begun': {
     level: 'warn',
     meaning: 'An operator has started a recovery, so this controller continues as the only voter, on a new timeline.',
-    remedy: 'Join new controllers. Before you reuse a former member, make it blank with `quorate reset`.',
+    remedy:
+      'Join new controllers. Before you reuse a former member, make it blank with `quorate reset --data-dir DIR`.',
   },
   'recovery-failed': {
     level: 'error',

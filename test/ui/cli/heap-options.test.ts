@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import test from 'ava';
-import { heapOptions } from '../../../console/heap-options.js';
+import { heapOptions, namesDescriptor } from '../../../console/heap-options.js';
 import { startCluster } from '../../support/cluster.js';
 
 const gibibyte = 2 ** 30;
@@ -10,6 +10,12 @@ test('the limit of the heap is only ever lowered, and what an operator has set s
   t.deepEqual(heapOptions('', gibibyte), ['--max-semi-space-size=8']);
   for (const given of ['--max-old-space-size=8000', '--max_semi_space_size 64', '--max-old-space-size-percentage=50'])
     t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
+});
+
+test('a controller that reads a setting from an inherited descriptor is not restarted', (t) => {
+  t.true(namesDescriptor(['node', '--token-file=/dev/fd/3'], {}));
+  t.true(namesDescriptor(['node'], { QUORATE_CONFIG: '/proc/self/fd/4' }));
+  t.false(namesDescriptor(['node', '--data-dir', '/var/lib/quorate'], { HOME: '/root' }));
 });
 
 const onLinux = existsSync('/proc/self/cmdline') ? test : test.skip;

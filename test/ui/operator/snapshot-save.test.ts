@@ -111,11 +111,15 @@ test.serial('an interrupted save leaves no file, also while the controller does 
 });
 
 test.serial('the start command after restore --from repeats --insecure', async (t) => {
+  // A snapshot without entities is not restored.
+  await cluster.api.request('model.create', { kind: 'service', name: 'restored' });
   const path = join(temporaryDirectory('saved'), 'file');
   t.is((await save(path)).code, 0);
   const where = ['--id', 'a', '--data-dir', join(temporaryDirectory('new'), 'a b'), '--nats', cluster.natsUrl];
   const args = ['restore', '--from', path, ...where, '--cluster', 'other', '--insecure', '--dry-run', '--json'];
-  const { start } = JSON.parse((await callQuorate(args, patience)).stdout);
+  const { code, stdout, stderr } = await callQuorate(args, patience);
+  t.is(code, 0, stderr);
+  const { start } = JSON.parse(stdout);
   t.regex(start, /^quorate node --cluster other --id a --data-dir '\S+a b' --nats \S+ --insecure$/u);
 });
 
