@@ -1,4 +1,5 @@
 /** Formats one log line of a controller or a router, as JSON or as coloured text for a terminal, and removes secrets from it. */
+import { escapedDocument, escapedLine } from './escapes.js';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof logLevels)[number];
@@ -16,17 +17,18 @@ export interface LogEntry {
 
 export type LogFormat = 'json' | 'text' | 'coloured';
 
-/** With its line break. */
+/** One line with its line break, whatever the message and the fields contain. */
 export function logLine({ at, level, message, by, fields }: LogEntry, format: LogFormat): string {
   const time = new Date(at).toISOString();
-  if (format === 'json') return `${JSON.stringify({ time, level, message, ...by, ...fields }, hideSecrets)}\n`;
+  if (format === 'json')
+    return `${escapedDocument(JSON.stringify({ time, level, message, ...by, ...fields }, hideSecrets))}\n`;
   const paint = (colour: number, text: string): string =>
     format === 'coloured' ? `\u001b[${colour}m${text}\u001b[0m` : text;
   const rest = Object.entries(fields)
     .filter(([, value]) => value !== undefined)
-    .map(([key, value]) => `${key}=${fieldText(hideSecrets(key, value))}`)
+    .map(([key, value]) => escapedLine(`${key}=${fieldText(hideSecrets(key, value))}`))
     .join(' ');
-  const start = `${paint(grey, time.slice(11, 23))} ${paint(colours[level], level.padEnd(5))} ${withoutSecrets(message)}`;
+  const start = `${paint(grey, time.slice(11, 23))} ${paint(colours[level], level.padEnd(5))} ${escapedLine(withoutSecrets(message))}`;
   return rest === '' ? `${start}\n` : `${start} ${paint(grey, rest)}\n`;
 }
 
@@ -38,20 +40,26 @@ const fieldText = (value: unknown): string => (typeof value === 'string' ? value
 const hidden = '[hidden]';
 const secretNames = 'pass|password|token|seed|secret|nkeySeed|jwt|auth_token';
 const secretName = new RegExp(`^(?:${secretNames})$`, 'i');
+/** Also matches the end of a longer name, such as `QUORATE_PASSWORD`. */
+const secretWord = `(?<![a-z0-9])(?:${secretNames})`;
+const quotedText = '"(?:[^"\\\\]|\\\\.)*"';
 
 /** Each pattern with its replacement. */
 const secrets: readonly (readonly [RegExp, string])[] = [
   // `SU…`, `SA…`, …: a seed in base 32, 58 characters in all.
   [/\bS[ACNOUX][A-Z2-7]{56}\b/g, hidden],
   [/\beyJ[\w-]{8,}\.[\w-]+\.[\w-]+/g, hidden],
-  [/(:\/\/)[^\s/@]+@/g, `$1${hidden}@`],
-  [new RegExp(`("(?:${secretNames})":)"(?:[^"\\\\]|\\\\.)*"`, 'gi'), `$1"${hidden}"`],
-  [new RegExp(`\\b((?:${secretNames})=)\\S+`, 'gi'), `$1${hidden}`],
+  [/\b(quorate-enrol-\d+\.)[\w-]+/g, `$1${hidden}`],
+  [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s+/=\\]*/g, `$1${hidden}`],
+  [/(:\/\/)[^\s/]+@/g, `$1${hidden}@`],
+  // As in JSON, and in the configuration of nats-server.
+  [new RegExp(`(${secretWord}"?: *)${quotedText}`, 'gi'), `$1"${hidden}"`],
+  [new RegExp(`(${secretWord}=)(?:${quotedText}|'[^']*'|\\S+)`, 'gi'), `$1${hidden}`],
 ];
 
 /**
  * Removes secrets from one value before it is serialised, so that a replacement cannot break the JSON: NKey seeds, JWTs,
- * credentials in addresses, and values under the name of a secret. Our code logs none of them; this catches those in a
+ * enrolment tokens, private keys, credentials in addresses, and values under the name of a secret. Our code logs none of them; this catches those in a
  * library's error, or in a mistake of ours.
  */
 function hideSecrets(key: string, value: unknown): unknown {

@@ -1,6 +1,8 @@
 /** `quorate auth enrol` and `quorate auth serve`: routers enrol with a key that they make themselves. */
+
 import { readFileSync } from 'node:fs';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
+import { escapedLine } from '../../../../messaging/text/escapes.js';
 import type { Access } from '../../../auth/access.js';
 import { isOperatorMode, serversOf, withEnrolment } from '../../../auth/deployment.js';
 import type { Reload } from '../../../auth/effect.js';
@@ -120,7 +122,7 @@ export const authServeCommand = defineFolderCommand({
       store: openStore(given.directory),
       servers: given.servers,
       signal: stopSignal(context, given.exitWithParent),
-      say: (sentence) => context.out.io.stderr.write(`${new Date().toISOString()} ${sentence}\n`),
+      say: (sentence) => context.out.io.stderr.write(`${new Date().toISOString()} ${escapedLine(sentence)}\n`),
     });
   },
 });
