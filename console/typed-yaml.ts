@@ -10,6 +10,7 @@ import {
   type DocumentOptions,
   isAlias,
   isMap,
+  isNode,
   isPair,
   isScalar,
   isSeq,
@@ -17,6 +18,7 @@ import {
   type Node,
   type ParseOptions,
   Parser,
+  type Scalar,
   type ScalarTag,
   type SchemaOptions,
   visit,
@@ -74,6 +76,8 @@ export interface YamlOptions {
   readonly texts?: boolean;
   /** The values may begin with `#`, as roles do. Such a value without quotes is a comment, and is refused. */
   readonly hasRoles?: boolean;
+  /** A person may have written the text. Typographic quotes around a value are then refused. */
+  readonly isTyped?: boolean;
   /** The whole text is a part of a config's data. */
   readonly isData?: boolean;
 }
@@ -81,7 +85,7 @@ export interface YamlOptions {
 /** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
 export function* yamlDocuments(
   text: string,
-  { texts = false, hasRoles = false, isData = false }: YamlOptions = {},
+  { texts = false, hasRoles = false, isTyped = false, isData = false }: YamlOptions = {},
 ): Generator<YamlDocument> {
   const lines = new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
@@ -93,18 +97,25 @@ export function* yamlDocuments(
       offset = document.contents?.range[0] ?? document.range[0];
       const [error] = document.errors;
       if (error !== undefined) {
-        const remedy = /[[,]\s*#|[[,:-]\s*@/.test(text) && hasRoles ? quoteRoles : undefined;
-        throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${error.message}`, remedy);
+        const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
+        throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles));
       }
-      refuseMisleading(document, hasRoles ? text : null, lineAt);
+      refuseMisleading(document, { text: hasRoles ? text : null, isTyped }, lineAt);
       if (isData || (hasRoles && mayHaveData)) readJsonNumbers(document, isData);
       yield { value: document.toJS({ reviver }), lineOf: (path = []) => lineAt(offsetOf(document, path)) };
     }
   } catch (error) {
     if (error instanceof YamlProblem || !(error instanceof Error)) throw error;
-    const reason = error instanceof RangeError ? 'it is nested too deeply' : error.message;
+    const reason = error instanceof RangeError ? nestedTooDeeply : error.message;
     throw new YamlProblem(lineAt(offset), `the document that begins here cannot be read: ${reason}`);
   }
+}
+
+const nestedTooDeeply = 'it is nested too deeply';
+
+function remedyOfSyntax(text: string, hasRoles: boolean): string | undefined {
+  if (/^\{.*\}\n\{/m.test(text)) return 'Write a line with `---` between two documents.';
+  return hasRoles && /[[,]\s*#|[[,:-]\s*@/.test(text) ? quoteRoles : undefined;
 }
 
 /** Reads a text with at most one document that is not empty. @throws YamlProblem */
@@ -164,8 +175,19 @@ function offsetOf(document: Document.Parsed, path: readonly string[]): number {
 const quoteRoles =
   'Quote values that begin with # or @, as in ["#public", "@web"]. If it is a comment, write a space after the #.';
 
+/** Other tags, such as `!!binary` and `!!set`, give values that JSON does not have. */
+const knownTag = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge))$/;
+
+/** Text between the quotes of a word processor, which are letters to YAML. */
+export const inTypographicQuotes = /^[“”„‘‚].*[“”‘’]$/su;
+
 /** Refuses repeated keys, aliases without an anchor, unknown tags and, given the `text`, values that became comments. */
-function refuseMisleading(document: Document.Parsed, text: string | null, lineAt: (offset?: number) => number): void {
+function refuseMisleading(
+  document: Document.Parsed,
+  { text, isTyped }: { readonly text: string | null; readonly isTyped: boolean },
+  lineAt: (offset?: number) => number,
+): void {
+  const isJson = (isMap(document.contents) || isSeq(document.contents)) && document.contents.flow === true;
   const anchors = new Map<string, Node>();
   let aliases = 0;
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
@@ -187,8 +209,23 @@ function refuseMisleading(document: Document.Parsed, text: string | null, lineAt
         return;
       }
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
-      if (node.tag !== undefined && /^!./.test(node.tag))
-        throw problem(node, `the tag ${node.tag} is not supported`, 'Quote a text that begins with !.');
+      if (node.tag !== undefined && !knownTag.test(node.tag)) {
+        const tag = node.tag.replace('tag:yaml.org,2002:', '!!');
+        throw problem(node, `the tag ${tag} is not supported`, 'Remove it, or quote a text that begins with !.');
+      }
+      if (isScalar(node) && node.type === 'PLAIN') {
+        const mistake = mistakeInPlain(node, { isJson, isTyped });
+        if (mistake !== undefined) throw problem(node, ...mistake);
+        // The library would turn the key `null` into an empty text.
+        if (key === 'key') node.value ??= node.source;
+      }
+      const alone = isMap(node) && node.flow === true ? node.items.find(({ value }) => value === null)?.key : undefined;
+      if (isNode(alone))
+        throw problem(
+          alone,
+          `YAML reads ${isScalar(alone) ? JSON.stringify(alone.source) : 'a value in double braces'} as a key without a value`,
+          'Write a space after each colon, as in {cost: 5}. Quote a text that contains a comma or braces.',
+        );
       const twice = repeatedKey(node);
       if (twice !== undefined)
         throw problem(twice, `the key ${JSON.stringify(twice.toString())} is given twice`, 'Remove one of them.');
@@ -197,6 +234,23 @@ function refuseMisleading(document: Document.Parsed, text: string | null, lineAt
       if (lost !== undefined) throw problem(node, `YAML reads ${lost} as a comment, not as a value`, quoteRoles);
     },
   });
+}
+
+/** The problem and its remedy, if a value without quotes is probably not what its author meant. */
+function mistakeInPlain(
+  { source = '', anchor }: Scalar,
+  { isJson, isTyped }: { readonly isJson: boolean; readonly isTyped: boolean },
+): readonly [string, string] | undefined {
+  if (source === '' && anchor !== undefined)
+    return [`YAML reads &${anchor} as an anchor, not as a value`, 'Quote a text that begins with &.'];
+  if (isJson && /(?:^|\s)\/[/*]/.test(source))
+    return ['JSON cannot have comments', 'Remove the comment, or quote the text.'];
+  if (isTyped && inTypographicQuotes.test(source))
+    return [
+      `${source} has typographic quotes, which would become part of the text`,
+      'Replace them with straight quotes. To keep them, put straight quotes around them.',
+    ];
+  return undefined;
 }
 
 function repeatedKey(node: Node): Node | undefined {
@@ -212,15 +266,17 @@ function repeatedKey(node: Node): Node | undefined {
 /** How much text after a value is searched for its comment. */
 const commentLengthMax = 300;
 
+/** An indented line with nothing but roles. A key that was commented out ends with a colon, or has a value. */
+const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)*[ \t,]*(?:\n|$)/;
+
 /** A comment that is probably the value or a part of it: `roles: #db`, `name: Room #12`, or `#db` within brackets. */
 function commentForValue(node: Node, text: string): string | undefined {
   const [start = 0, end = 0] = node.range ?? [];
   if (isScalar(node)) {
     if (node.type !== 'PLAIN') return undefined;
     const rest = text.slice(end, end + commentLengthMax);
-    if (node.source === '')
-      return (/^[ \t]*(#\w[^\s,]*)/.exec(rest) ?? /^[ \t]*\n[ \t]+(#[\w.-]+)[ \t]*(?:\n|$)/.exec(rest))?.[1];
-    return typeof node.value === 'string' ? /^[ \t]+(#\d+)[ \t]*(?:\n|$)/.exec(rest)?.[1] : undefined;
+    if (node.source === '') return (/^[ \t]*(#[@"']?[\p{L}\w][^\s,]*)/u.exec(rest) ?? rolesInNextLine.exec(rest))?.[1];
+    return typeof node.value === 'string' ? /^[ \t]+(#\d\S*)[ \t]*(?:\n|$)/.exec(rest)?.[1] : undefined;
   }
   if (isAlias(node) || isMap(node) || node.flow !== true) return undefined;
   return /[[,]\s+(#[\w.:-]+)[ \t]*[,\n]/.exec(text.slice(start, end).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x'))?.[1];

@@ -79,6 +79,9 @@ export function textCell(text: string): string {
   return isMistaken(text) ? `'${text}` : text;
 }
 
+/** What spreadsheets save in the place of a formula that has failed, in English and German, or of a cell that is too narrow. */
+export const formulaError = /^(?:#N\/A|#NV|#NAME\?|#DIV\/0!|#[A-ZÜ]{3,9}!|#{3,}|Err:5\d\d)$/;
+
 const months =
   /^(?:jan|feb|m[aä]r|apr|avr|abr|ma[iy]|ju[iln]|aug|ago|ao[uû]|sep|o[ck]t|nov|de[cz]|d[eé]c)\p{L}*[\s./-]*\d/iu;
 
@@ -90,6 +93,7 @@ function isMistaken(text: string): boolean {
     text !== text.trim() ||
     /^[=+\-@\d.,$€£%(]/u.test(text) ||
     /^(?:true|false)$/i.test(text) ||
-    months.test(text)
+    months.test(text) ||
+    formulaError.test(text)
   );
 }

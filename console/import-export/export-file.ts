@@ -111,6 +111,9 @@ export function parseFile(text: string, where: string): readonly unknown[] {
   }
 }
 
+/** The format is named at the beginning of an export. */
+const headLengthMax = 1_024;
+
 function parseJson(text: string, where: string): unknown {
   try {
     const value: unknown = JSON.parse(text);
@@ -118,8 +121,12 @@ function parseJson(text: string, where: string): unknown {
     return isExport([value]) ? value : withNumbersInData(JSON.parse(text, exactNumber), value);
   } catch (error) {
     const reason = error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error);
+    const isOurs = text.slice(0, headLengthMax).includes(`"${exportFormat}"`);
     throw (
-      invisibleCause(text, where, 'import-invalid') ?? invalidImport(`${where} is neither JSON nor YAML: ${reason}`)
+      invisibleCause(text, where, 'import-invalid') ??
+      (isOurs
+        ? invalidImport(`${where} is incomplete or damaged: ${reason}`, 'Copy the file again, or export again.')
+        : invalidImport(`${where} is not valid JSON: ${reason}`))
     );
   }
 }

@@ -64,7 +64,8 @@ export function filesAt(path: string): readonly string[] {
  * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
  */
 export function readManifests(text: string, where: string, kind: string | undefined): Manifests {
-  const isYaml = /\.(?:ya?ml|json)$/i.test(where) || /^\s*(?:- )?(?:kind|name):\s/m.test(text);
+  const isYaml =
+    /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
   const isTable = text.trim() !== '' && !isYaml && looksLikeTable(text, where);
   const read = isTable ? fromTable(text, where, kind) : { entities: fromDocuments(text, where, kind), notes: [] };
   if (read.entities.length > 0) return read;
@@ -73,12 +74,12 @@ export function readManifests(text: string, where: string, kind: string | undefi
 }
 
 function fromTable(text: string, where: string, given: string | undefined): Manifests {
-  const { wanted, notes } = readTable(text, where, given);
+  const { wanted, warnings } = readTable(text, where, given);
   return {
     entities: wanted.map(({ kind, id, isIdMade, name, tags, spec, line }) => {
       return { kind, id: isIdMade ? undefined : id, name, tags, spec, placeOf: () => `${where}:${line}` };
     }),
-    notes: notes.filter((note) => !note.includes('" is imported as ')).map((note) => `${where}: ${note}`),
+    notes: warnings.map((warning) => `${where}: ${warning}`),
   };
 }
 
@@ -96,7 +97,9 @@ function fromDocuments(text: string, where: string, kind: string | undefined): r
       return true;
     });
   try {
-    return isStreamed ? streamed : Array.from(yamlDocuments(text, { hasRoles: true }), manifestsOf).flat();
+    return isStreamed
+      ? streamed
+      : Array.from(yamlDocuments(text, { hasRoles: true, isTyped: true }), manifestsOf).flat();
   } catch (error) {
     throw yamlError(error, text, where);
   }

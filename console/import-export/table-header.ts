@@ -47,7 +47,8 @@ function meaningOf(title: string): Meaning | null {
 
 /** The columns that these cells would define; null if none of them names the entities. */
 export function columnsOf(cells: readonly string[]): Pick<Header, 'titles' | 'meanings' | 'known'> | null {
-  const titles = cells.map((cell) => cell.trim());
+  // Invisible characters come with text that is copied from a web page.
+  const titles = cells.map((cell) => cell.replaceAll(/\p{Cf}/gu, '').trim());
   const meanings = titles.map(meaningOf);
   if (!meanings.some((meaning) => meaning?.what === 'name' || meaning?.what === 'id')) return null;
   return { titles, meanings, known: meanings.filter((meaning) => meaning !== null).length };

@@ -6,17 +6,22 @@
 import { documentFields, specFields } from '../../messaging/schemas/model.js';
 import { specValue, typeOfField } from '../presentation/spec-values.js';
 import { repeatedJsonKey } from '../typed-json.js';
-import { type Row, readRows, textIn } from './csv.js';
+import { formulaError, type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
 import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { columnsOf, findHeader, type Header, separators } from './table-header.js';
 
+export interface TableSource extends Source {
+  /** Those of the notes that say what was ignored or assumed. */
+  readonly warnings: readonly string[];
+}
+
 /**
  * @param kind of every row, if the table has no column for it
  * @throws QuorateError `import-invalid` with the line, its contents and the remedy
  */
-export function readTable(text: string, where: string, kind: string | undefined): Source {
+export function readTable(text: string, where: string, kind: string | undefined): TableSource {
   const header = findHeader(text);
   if (header === null)
     throw invalidImport(
@@ -41,13 +46,20 @@ class Table {
   readonly #repeatedHeaders: number[] = [];
   /** Rows with fewer cells than the header. Either the last cells are empty, or a missing one has shifted the others. */
   readonly #shortRows: number[] = [];
-  /** The last row, if it could be a row of totals. */
-  #sum: { readonly line: number; readonly name: string } | null = null;
+  /** Rows with text in a column that has no title. */
+  readonly #untitledRows: number[] = [];
+  /** The first row with the most cells, and the fewest cells of any row. */
+  #widest: Row | null = null;
+  #cellsMin = Number.POSITIVE_INFINITY;
+  /** The first of the rows at the end that could be a row of totals, or a remark below the table. */
+  #footer: { readonly line: number; readonly name: string } | null = null;
+  #lastLine: number;
 
   constructor(header: Header, where: string, kind: string | undefined) {
     this.#header = header;
     this.#where = where;
     this.#kind = kind;
+    this.#lastLine = header.line;
     const seen = new Set<string>();
     for (const [at, meaning] of header.meanings.entries()) {
       if (meaning !== null && seen.has(JSON.stringify(meaning)))
@@ -88,18 +100,42 @@ class Table {
           `${JSON.stringify(text)} holds a line break or a control character`,
           'Write it in one line.',
         );
-      if (roundedNumber.test(cells[at] ?? '') && meaning.what !== 'field')
-        this.#refuse(
-          line,
-          `"${text}" looks like a long number that a spreadsheet has rounded`,
-          `Format the column as text, and enter the value again. If it is correct, write '${text}.`,
-        );
+      if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text') this.#refuseSpoilt(cells[at] ?? '', line);
       if (meaning.what === 'tag') tags[meaning.key] = text;
       else if (meaning.what === 'field') spec[meaning.field] = this.#value(meaning.field, text, line);
       else given[meaning.what] = text;
     }
     this.#add(line, given, tags, spec);
-    if (cells.length < this.#header.titles.findLastIndex((title) => title !== '') + 1) this.#shortRows.push(line);
+    this.#noteShape({ line, cells }, given.name ?? given.id ?? '');
+  }
+
+  /** Refuses a text that a spreadsheet has put in the place of the real one. */
+  #refuseSpoilt(cell: string, line: number): void {
+    const keep = `If it is correct, write '${cell}.`;
+    if (roundedNumber.test(cell))
+      this.#refuse(
+        line,
+        `"${cell}" looks like a long number that a spreadsheet has rounded`,
+        `Format the column as text, and enter the value again. ${keep}`,
+      );
+    if (formulaError.test(cell))
+      this.#refuse(line, `"${cell}" is the error of a formula in a spreadsheet`, `Correct the cell. ${keep}`);
+  }
+
+  /** Records what can be judged only beside the other rows. */
+  #noteShape({ line, cells }: Row, name: string): void {
+    const { titles, meanings } = this.#header;
+    const filled = cells.flatMap((cell, at) => (cell.trim() === '' ? [] : at));
+    if (cells.length < titles.findLastIndex((title) => title !== '') + 1) this.#shortRows.push(line);
+    if (filled.some((at) => titles[at] === '')) this.#untitledRows.push(line);
+    if (filled.length > 1 && cells.length > (this.#widest?.cells.length ?? titles.length))
+      this.#widest = { line, cells };
+    this.#cellsMin = Math.min(this.#cellsMin, cells.length);
+    const standsApart = this.#footer !== null || line > this.#lastLine + 1;
+    const isRemark = standsApart && titles.length > 1 && filled.length === 1 && name.includes(' ');
+    const saysKind = meanings.some((meaning) => meaning?.what === 'kind');
+    this.#footer = !saysKind && (isRemark || footerName.test(name)) ? (this.#footer ?? { line, name }) : null;
+    this.#lastLine = line + cells.join('').split('\n').length - 1;
   }
 
   /** Whether the row repeats the header. Any other header is refused, because the columns below it would be misread. */
@@ -122,9 +158,14 @@ class Table {
     );
   }
 
-  /** Refuses a line that would become an entity with its whole text as the name. */
+  /** Refuses a line that is no row of this table, but would become an entity. */
   #refuseStrayLine({ line, cells }: Row): void {
     const [first = '', ...others] = cells;
+    if (cells.every((cell) => /^\s*(?:[-=]{2,}\s*)?$/.test(cell)))
+      this.#refuse(line, 'this row looks like a ruled line, which a table cannot have', 'Delete the row.');
+    const opened = cells.findIndex((cell) => /^[“„][^“”]*$/.test(cell));
+    if (opened >= 0 && cells.slice(opened + 1).some((cell) => /^[^“„]*[“”]$/.test(cell)))
+      this.#refuse(line, 'typographic quotes do not keep a cell together', 'Replace them with straight quotes: ".');
     if (others.some((cell) => cell.trim() !== '')) return;
     if (/^(?:#\s|\/\/|```)/.test(first))
       this.#refuse(line, 'this row looks like a comment or markup, which a table cannot have', 'Delete the row.');
@@ -175,8 +216,6 @@ class Table {
         this.#refuse(line, `line ${before} has a ${key} already`, 'Correct one of the two rows, or delete it.');
       this.#lines.set(key, line);
     }
-    const saysKind = this.#header.meanings.some((meaning) => meaning?.what === 'kind');
-    this.#sum = sumName.test(name) && !saysKind ? { line, name } : null;
     this.#wanted.push({
       kind,
       id,
@@ -231,18 +270,36 @@ class Table {
     return value;
   }
 
-  source(): Source {
-    if (this.#sum !== null)
+  source(): TableSource {
+    if (this.#footer !== null)
       this.#refuse(
-        this.#sum.line,
-        `the last row, "${this.#sum.name}", looks like the sum of the rows above`,
-        'Delete it. If it is an entity, move it up, or add a column `kind`.',
+        this.#footer.line,
+        `"${this.#footer.name}" looks like a sum or a remark below the table`,
+        'Delete the row. If it is an entity, move it up, or add a column `kind`.',
+      );
+    // Some programs end every row with a separator. In a single row, it means that the cells have shifted.
+    if (this.#widest !== null && this.#widest.cells.length > this.#cellsMin)
+      this.#refuse(
+        this.#widest.line,
+        'the row has more cells than the header and other rows, so its cells may have shifted',
+        'Quote texts that hold the separator, or remove the separator at the end of the row.',
       );
     const { line, separator, titles, meanings } = this.#header;
+    const warnings = [
+      ...titles
+        .filter((title, at) => title !== '' && meanings[at] === null)
+        .map((title) => `column "${title}" is ignored; to import it as a tag, rename it to tags.${title}`),
+      ...linesNote('a cell is ignored, because its column has no title', this.#untitledRows),
+      ...linesNote('the header is repeated, and skipped', this.#repeatedHeaders),
+      ...linesNote('there are fewer cells than columns, so the last columns are read as empty', this.#shortRows),
+      ...linesNote(
+        'there are more cells than columns; check that none has shifted',
+        this.#widest !== null && this.#wanted.length === 1 ? [this.#widest.line] : [],
+      ),
+    ];
     const columns = titles.flatMap((title, at) => {
       const meaning = meanings[at] ?? null;
-      if (title === '') return [];
-      if (meaning === null) return [`column "${title}" is ignored; to import it as a tag, rename it to tags.${title}`];
+      if (meaning === null) return [];
       const what =
         meaning.what === 'field' ? meaning.field : meaning.what === 'tag' ? `tag ${meaning.key}` : meaning.what;
       return [`column "${title}" is imported as ${what}`];
@@ -252,11 +309,8 @@ class Table {
       wanted: this.#wanted,
       leftOut: [],
       changed: this.#changed,
-      notes: [
-        ...columns,
-        ...linesNote('the header is repeated, and skipped', this.#repeatedHeaders),
-        ...linesNote('there are fewer cells than columns, so the last columns are read as empty', this.#shortRows),
-      ],
+      notes: [...columns, ...warnings],
+      warnings,
       entitiesSha256: null,
     };
   }
@@ -277,8 +331,9 @@ function linesNote(what: string, lines: readonly number[]): readonly string[] {
 /** How spreadsheets save numbers of more than eleven digits, such as serial numbers. */
 const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
 
-/** Usual names of a spreadsheet's row of totals. A router may have such a name, too. */
-const sumName = /^(grand |sub)?(totals?|sum|summe|gesamt):?$/i;
+/** Usual names of a spreadsheet's row of totals, and a database's count of rows. A router may have such a name, too. */
+const footerName =
+  /^(?:(?:grand |sub)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?)(?::.*| \(.*\))?|\(\d+ rows?\b.*\))$/i;
 
 function kindCalled(cell: string | undefined): string | undefined {
   return kindsInLowerCase.get(cell?.trim().toLowerCase() ?? '');

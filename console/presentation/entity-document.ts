@@ -47,9 +47,14 @@ export function parseDocuments(source: string, where: string): readonly EntityDo
 
 function documentsIn(source: string, where: string): readonly EntityDocument[] {
   const parsed: EntityDocument[] = [];
-  for (const { value, lineOf } of yamlDocuments(source, { hasRoles: true })) {
+  for (const { value, lineOf } of yamlDocuments(source, { hasRoles: true, isTyped: true })) {
     // A document is empty after a last `---`, for example.
     if (value === null) continue;
+    if (!isJsonMap(value))
+      throw new QuorateError('invalid-config', `${where}:${lineOf()}: this is not one entity in YAML or JSON`, {
+        remedy:
+          'Write kind, id, name, tags and spec as keys. `quorate apply -f FILE` also reads lists and tables (CSV).',
+      });
     parsed.push(readDocument({ value, lineOf }, where));
   }
   if (parsed.length === 0) throw invalid(`${where} is empty`);
@@ -68,11 +73,7 @@ export function readDocument({ value, lineOf }: YamlDocument, where: string): En
 }
 
 function typedFields({ tags, spec, ...rest }: z.infer<typeof documentSchema>): EntityDocument {
-  return {
-    ...rest,
-    ...(tags === undefined ? {} : { tags: textTags(tags) }),
-    ...(spec === undefined ? {} : { spec: specValues(spec) }),
-  };
+  return { ...rest, tags: tags && textTags(tags), spec: spec && specValues(spec) };
 }
 
 function textTags(tags: Readonly<Record<string, unknown>>): Record<string, string | null> {

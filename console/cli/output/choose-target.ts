@@ -20,7 +20,9 @@ export async function chooseTarget(
     );
   const line = (number: number, target: Target): string =>
     `  ${out.style('bold', String(number), out.io.stderr)}  ${clusterOf(target)}, from ${target.from}\n`;
-  out.io.stderr.write(`Two clusters are configured:\n${line(1, byFile)}${line(2, byContext)}`);
+  out.io.stderr.write(
+    out.asText(`Two clusters are configured:\n${line(1, byFile)}${line(2, byContext)}`, out.io.stderr),
+  );
   const typed = await ask(out, 'Type the number of the cluster to change: ', signal);
   if (typed === '1') return 'file';
   if (typed === '2') return 'context';

@@ -52,6 +52,7 @@ export interface OutputOptions {
 
 /** Progress is shown only for work that takes longer than this. */
 const progressAfterMs = 1000;
+const messageLengthMax = 2_000;
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 
 export class Output {
@@ -155,7 +156,7 @@ export class Output {
     }
     const width = stderr.isTTY === true ? (stderr.columns ?? 80) : 1000;
     const code = this.style('dim', `(${error.code})`, stderr);
-    stderr.write(`${this.style('bad', 'error:', stderr)} ${clean(error.message)} ${code}\n`);
+    stderr.write(`${this.style('bad', 'error:', stderr)} ${clean(abridged(error.message))} ${code}\n`);
     if (error.remedy !== '')
       stderr.write(
         `${error.remedy
@@ -195,6 +196,13 @@ export class Output {
       }
     }
   }
+}
+
+/** A message may quote a value of any length from a file. Its beginning names the place, and its end the cause. */
+function abridged(message: string): string {
+  return message.length <= messageLengthMax
+    ? message
+    : `${message.slice(0, messageLengthMax / 2)} … ${message.slice(-messageLengthMax / 2)}`;
 }
 
 function debugText(error: QuorateError): string {

@@ -89,8 +89,8 @@ test('a file of entities: documents, tags as text, and the field that is wrong',
     'x.yaml',
   );
   t.deepEqual(documents, [
-    { kind: 'service', name: 'a', tags: { n: '1' }, line: 1 },
-    { kind: 'service', name: 'b', line: 5 },
+    { kind: 'service', name: 'a', spec: undefined, tags: { n: '1' }, line: 1 },
+    { kind: 'service', name: 'b', tags: undefined, spec: undefined, line: 5 },
   ]);
   t.throws(() => parseDocuments('kind: 5', 'x.yaml'), { message: /^x\.yaml:1: kind: / });
   t.throws(() => parseDocuments('nmae: a', 'x.yaml'), { message: /nmae/ });

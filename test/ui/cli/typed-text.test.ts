@@ -10,6 +10,7 @@ import { parseYaml } from '../../../console/typed-yaml.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { kinds } from '../../../messaging/kinds/index.js';
 import { documentFields, specFields } from '../../../messaging/schemas/model.js';
+import { logLine } from '../../../messaging/text/log-line.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 
 test('an entity in YAML or JSON', (t) => {
@@ -81,6 +82,17 @@ test('YAML that would be misread is refused with its line', (t) => {
     ['spec:\n  serviceRoles:\n    #db\n', /^f:2: YAML reads #db as a comment/],
     ['spec:\n  serviceRoles:\n    - "#a"\n    - #db', /^f:4: YAML reads #db as a comment/],
     ['spec:\n  serviceRoles: [\n    "#a",\n    #db\n  ]', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n    #db, #web\n', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: #@web', /^f:2: YAML reads #@web as a comment/],
+    ['name: Room #12b', /^f:1: YAML reads #12b as a comment/],
+    ['name: a\nspec: {disabled:true}', /^f:2: YAML reads "disabled:true" as a key without a value/],
+    ['tags: {site: Berlin, Mitte}', /^f:1: YAML reads "Mitte" as a key without a value/],
+    ['spec:\n  data:\n    host: {{ host }}', /^f:3: YAML reads a value in double braces as a key/],
+    ['tags:\n  firm: &co', /^f:2: YAML reads &co as an anchor/],
+    ['name: “web”', /^f:1: “web” has typographic quotes/],
+    ['{"spec": {"data": {\n"listen": 80 // port\n}}}', /^f:2: JSON cannot have comments/],
+    ['spec:\n  data: {a: !!binary aGk=}', /^f:2: the tag !!binary is not supported/],
+    ['kind,name\nrouter,a', /^f:1: this is not one entity/],
     ['tags:\n  color: #ff0000', /^f:2: YAML reads #ff0000 as a comment/],
     ['name: Room #12', /^f:1: YAML reads #12 as a comment/],
     ['name: a\ntags: &t {}\n---\nname: b\ntags: *t', /^f:5: \*t refers to no anchor/],
@@ -93,6 +105,8 @@ test('YAML that would be misread is refused with its line', (t) => {
     t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));
   const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
   t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
+  const valid = 'tags: {a: , b: "x"}\nspec:\n  configs:\n    #old:\n  data: {null: //host/share}';
+  t.like(parseDocuments(valid, 'f'), [{ tags: { a: null }, spec: { configs: null, data: { null: '//host/share' } } }]);
 });
 
 test('written YAML and JSON mean the same to every reader, and do not control a terminal', (t) => {
@@ -102,6 +116,33 @@ test('written YAML and JSON mean the same to every reader, and do not control a 
   t.deepEqual(parseYaml(written), texts);
   t.deepEqual(JSON.parse(toJson(texts)), texts);
   t.regex(written + toJson(texts), /^[\n -~]*$/);
+});
+
+test('blank texts, tabs, typographic quotes and small numbers are written so that they read back', (t) => {
+  const data = { blank: ' \n', tab: 'a\tb', quotes: '“a”', reserved: '\uffff', small: 1e-7 };
+  const written = toYaml({ spec: { data } });
+  t.deepEqual(parseDocuments(written, 'f')[0]?.spec, { data });
+  t.regex(written, /tab: "a\\tb".*reserved: "\\uffff".*small: 1\.0e-7/s);
+});
+
+test('a log entry is one line that does not control a terminal, and has no secret in any notation', (t) => {
+  const texts = [
+    'a\nb\u001b[2J\u009b\u202e',
+    'nats://ann:p@hunter2@host',
+    'QUORATE_PASSWORD=hunter2',
+    'password="a hunter2"',
+    '{"pass": "hunter2"}',
+    'authorization { password: "hunter2" }',
+    'quorate-enrol-2.hunter2',
+    '-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----',
+  ];
+  for (const text of texts)
+    for (const format of ['text', 'json'] as const) {
+      const line = logLine({ at: 0, level: 'warn', message: text, by: {}, fields: { text, list: [text] } }, format);
+      t.regex(line, /^[ -~]*\n$/);
+      t.notRegex(line, /hunter2/);
+      if (format === 'json') t.notThrows(() => JSON.parse(line));
+    }
 });
 
 test('a shell reads a quoted word as it was', (t) => {

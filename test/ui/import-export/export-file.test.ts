@@ -103,7 +103,7 @@ for (const syntax of ['json', 'yaml'] as const) {
     t.regex(refused(text.replace(/formatVersion"?: 1/, (found) => found.replace('1', '9'))), /format version 9/);
     t.regex(
       refused(syntax === 'json' ? text.slice(0, -500) : text.slice(0, text.lastIndexOf('---\n'))),
-      /neither JSON|is incomplete/,
+      /not valid JSON|is incomplete/,
     );
   });
 }

@@ -29,3 +29,13 @@ test('numbers in the configs and schemas of OpenZiti stay numbers, however they 
     { configs: [{ name: '1.10', data: { a: [1, 0.00001] } }], configTypes: [{ schema: { maximum: 1 } }] },
   ]);
 });
+
+test('a table is not taken for YAML because of a line within a cell', (t) => {
+  t.like(readManifests('name,notes\na,"see\nname: b"\n', 'f.csv', 'router').entities, [{ name: 'a' }]);
+});
+
+test('an export that was cut off is called incomplete', (t) => {
+  t.throws(() => parseFile('{\n  "format": "quorate-export",\n  "entities": [\n    {"kind":', 'model.json'), {
+    message: /^model\.json is incomplete or damaged/,
+  });
+});

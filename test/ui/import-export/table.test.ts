@@ -90,11 +90,34 @@ test('a row that makes no sense is refused with its line', (t) => {
   t.regex(refused('name,cost\na,"12,000"', 'router'), /line 2: cost is "12,000", which is ambiguous/);
   t.regex(refused('name,cost\na,1\n\ncost,name,disabled\n2,b,no', 'router'), /line 4: .* a second header/);
   t.regex(refused('name\na\nname\nb', 'router'), /line 3: .* a second header/);
-  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: the last row, "Total", looks like the sum/);
+  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: "Total" looks like a sum/);
   t.regex(refused('name,cost\na,1\nb;2', 'router'), /line 3: this row is separated by semicolons/);
   t.regex(refused('name,cost\n# spare routers\na,1', 'router'), /line 2: .* a comment/);
   t.regex(refused('name,tags.sim\na,8.94902E+18', 'router'), /line 2: .* a spreadsheet has rounded/);
   t.regex(refused('name,note\na,"two\nlines"\n"b"c,', 'router'), /line 4: a quote is not closed, or text follows it/);
+});
+
+test('shifted cells, failed formulas, ruled lines and remarks do not become entities', (t) => {
+  for (const [text, message] of [
+    ['name,cost,tags.site\na,5,x\nb,1,000,', /line 3: the row has more cells than the header and other rows/],
+    ['name,roleAttributes,notes,more\na,x,y,,\nb,z,,', /line 2: the row has more cells/],
+    ['name,tags.a,tags.b\na,“x, y”', /line 2: typographic quotes/],
+    ['name,tags.site\na,#N/A', /line 2: "#N\/A" is the error of a formula/],
+    ['name;cost\n#BEZUG!;1', /line 2: "#BEZUG!" is the error of a formula/],
+    ['name,tags.site\n----,---------\na,x', /line 2: .* a ruled line/],
+    ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a sum or a remark/],
+    ['name,cost\na,5\n,\nExported by Ann,\nPage 1,', /line 4: "Exported by Ann" looks like/],
+    ['name,cost\na,5\nTotal (1),5', /line 3: "Total \(1\)" looks like/],
+  ] as const)
+    t.throws(() => read(text, 'router'), { code: 'import-invalid', message }, text);
+  for (const text of ['name,cost\na,1,\nb,2,', 'name,cost\nHall A,\nHall B,', 'name\na\n\nHall B', "name\na\n'#N/A"])
+    t.is(read(text, 'router').wanted.length, 2, text);
+});
+
+test('an invisible character does not hide a column, and a cell without a column title is named', (t) => {
+  const { wanted, warnings } = read('name,,disabled\u200b\na,x,yes', 'router');
+  t.deepEqual(wanted[0]?.spec, { disabled: true });
+  t.deepEqual(warnings, ['line 2: a cell is ignored, because its column has no title']);
 });
 
 test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
@@ -119,6 +142,7 @@ test('an export for a spreadsheet holds no formula and loses no zero, and is rea
     '1e5',
     'mar-1',
     'TRUE',
+    '#N/A',
     '2026-01-02',
     "'t Hof",
     "'007",
