@@ -51,6 +51,7 @@ const fileSchema = z.object({
   /** The hash of an export covers only its entities, but a wrong position would make the router skip changes. */
   positionSha256: z.string().optional(),
 });
+const newerFileSchema = z.object({ format: z.literal('quorate-export'), formatVersion: z.int().min(2) });
 type SavedFile = z.infer<typeof fileSchema>;
 
 const confirmationSchema = z.object({ position: positionSchema, liveAt: z.number() });
@@ -76,8 +77,13 @@ export async function readModelFile(options: ReadOptions): Promise<ModelFinding>
     if (isNotFound(error)) return { found: 'missing' };
     return unusable('unreadable', `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
-  const { data: file } = fileSchema.safeParse(parseOrUndefined(text));
-  if (file === undefined) return unusable('damaged', 'is not valid');
+  // An editor may have added a byte order mark.
+  const value = parseOrUndefined(text.trimStart());
+  const { data: file } = fileSchema.safeParse(value);
+  if (file === undefined)
+    return newerFileSchema.safeParse(value).success
+      ? unusable('unreadable', 'was written in the format of a newer version')
+      : unusable('damaged', 'is incomplete or not valid');
   const stranger = strangerIn(file, options);
   if (stranger !== null) return unusable('foreign', `belongs to ${stranger}`);
   const { clusterId, position, entities } = file;
