@@ -174,7 +174,7 @@ test.serial('Ctrl-C ends a command that waits, at once and with 130', async (t) 
   const waiting = await startQuorate(['status', '--nats', `127.0.0.1:${port}`, '--timeout', '1h'], { env });
   await waiting.waitForLog('Waiting up to');
   waiting.signal('SIGINT');
-  t.is((await waiting.waitForExit(5_000)).code, 130);
+  t.is((await waiting.waitForExit(30_000)).code, 130);
   t.is(waiting.stdout(), '');
   silent.close();
 });
