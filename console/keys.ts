@@ -118,7 +118,7 @@ const bind = (context: KeyContext, action: Action, keys: string, help: string, f
   action,
   keys: keys.split(' '),
   help,
-  ...(footer === undefined ? {} : { footer }),
+  footer,
 });
 
 /** See {@link Binding.yields}. */

@@ -17,6 +17,7 @@ import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
 import { configSchema, configTypeSchema, OpenZitiConfigs } from './openziti-configs.js';
 import { type RouterPolicy, RouterRoles } from './openziti-routers.js';
+import { merged } from './planner.js';
 import type { Remark, Source, Wanted } from './source.js';
 
 const strings = z
@@ -211,9 +212,9 @@ class Translation {
     if (router.isTunnelerEnabled === true) this.#change('router', name, 'built-in tunnelers are not supported');
     const spec = {
       roleAttributes: this.#attributes('router', name, router.roleAttributes),
-      ...(disabled === true ? { disabled } : {}),
-      ...(noTraversal === true ? { noTraversal } : {}),
-      ...(typeof cost === 'number' && cost > 0 ? { cost: Math.min(65_535, Math.round(cost)) } : {}),
+      disabled: disabled || null,
+      noTraversal: noTraversal || null,
+      cost: typeof cost === 'number' && cost > 0 ? Math.min(65_535, Math.round(cost)) : null,
       ...this.#configs.fieldOf('router', name, router.configs),
     };
     this.#take('router', id, name, router.tags, spec);
@@ -228,8 +229,8 @@ class Translation {
       this.#change('service', name, `the terminator strategy ${terminatorStrategy} is not known here: smartrouting`);
     this.#take('service', id, name, service.tags, {
       roleAttributes: this.#attributes('service', name, service.roleAttributes),
-      ...(encryptionRequired == null ? {} : { encryptionRequired }),
-      ...(terminatorStrategy == null || !isKnown ? {} : { terminatorStrategy }),
+      encryptionRequired: encryptionRequired ?? null,
+      terminatorStrategy: isKnown ? (terminatorStrategy ?? null) : null,
       ...this.#configs.fieldOf('service', name, configs),
     });
   }
@@ -242,12 +243,11 @@ class Translation {
     const id = this.#idOf('identity', name);
     if (id === null) return;
     if (identity.isAdmin === true) this.#change('identity', name, 'it was an administrator, which means nothing here');
-    const type = identityTypes[typeId ?? ''];
     this.#take('identity', id, name, identity.tags, {
       roleAttributes: this.#attributes('identity', name, identity.roleAttributes),
-      ...(type === undefined ? {} : { type }),
-      ...(externalId == null || externalId === '' ? {} : { externalId }),
-      ...(disabled === true ? { disabled } : {}),
+      type: identityTypes[typeId ?? ''] ?? null,
+      externalId: externalId || null,
+      disabled: disabled || null,
     });
   }
 
@@ -325,8 +325,16 @@ class Translation {
 
   // ------------------------------------------------------------------------------------------------------- what all share
 
+  /** A field of `spec` that is null is left out, so that it gets its default. */
   #take(kind: string, id: string, name: string, tags: z.output<typeof named.tags>, spec: Wanted['spec']): void {
-    this.#wanted.push({ kind, id, name, tags: this.#tags(kind, name, tags ?? {}), spec, entity: null });
+    this.#wanted.push({
+      kind,
+      id,
+      name,
+      tags: this.#tags(kind, name, tags ?? {}),
+      spec: merged({}, spec),
+      entity: null,
+    });
   }
 
   #change(kind: string, name: string, why: string): void {

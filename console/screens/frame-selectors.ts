@@ -1,7 +1,7 @@
 /** Selects from the state what the frame around every screen shows. */
 import { insecurityOf } from '../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
-import type { Binding } from '../keys.js';
+import { type Binding, keysIn } from '../keys.js';
 import { operationTitle } from '../presentation/workflow-names.js';
 import { mendCommands } from '../state/actions/quick-fixes.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
@@ -29,7 +29,15 @@ export function footerOf(state: State): FooterProps {
   const { flash, prompt } = state.view;
   return {
     flash: flash === null ? null : { level: flash.level, ...flashLines(state) },
-    filter: prompt === null ? null : { input: prompt.input, hasSelectors: ['model', 'routers'].includes(prompt.list) },
+    filter:
+      prompt === null
+        ? null
+        : {
+            input: prompt.input,
+            hasSelectors: ['model', 'routers'].includes(prompt.list),
+            applyKey: keysIn(state.keymap, ['line'], ['enter']),
+            cancelKey: keysIn(state.keymap, ['line'], ['back']),
+          },
     bindings: prompt === null ? footerBindings(state) : [],
     cursor: cursorShown(state),
   };

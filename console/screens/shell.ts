@@ -241,8 +241,8 @@ async function ask(request: Request, timeoutMs: number, client: ApiClient): Prom
   const outcome = await outcomeOf(() =>
     client.request(request.verb, request.params, {
       timeoutMs,
-      ...('requestId' in request ? { requestId: request.requestId } : {}),
-      ...('node' in request ? { node: request.node } : {}),
+      requestId: 'requestId' in request ? request.requestId : undefined,
+      node: 'node' in request ? request.node : undefined,
     }),
   );
   // The client ensures that the result belongs to the verb, but TypeScript cannot check that for a union of verbs.

@@ -151,7 +151,7 @@ function contextFrom(values: Partial<Given>): Context {
 }
 
 function markFrom({ label, color }: ContextMark): ContextMark {
-  return { ...(label === undefined ? {} : { label }), ...(color === undefined ? {} : { color }) };
+  return Object.fromEntries(Object.entries({ label, color }).filter(([, value]) => value !== undefined));
 }
 
 export const contextMarkCommand = defineCommand({

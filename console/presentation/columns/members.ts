@@ -190,6 +190,7 @@ export const memberColumns = {
 } satisfies Columns<MemberRow, ClusterFacts>;
 
 function heard(ageMs: number | null): Cell {
-  if (ageMs === null) return { text: 'never', tone: 'bad' };
+  // The controller may have been heard until just before this console was started.
+  if (ageMs === null) return none;
   return ageMs <= staleAfterMs ? { text: 'now', tone: 'dim' } : { text: `${formatDuration(ageMs)}`, tone: 'warn' };
 }

@@ -18,6 +18,9 @@ interface Filter {
   readonly input: TextInput;
   /** Whether the list can be filtered by tag and attribute. */
   readonly hasSelectors: boolean;
+  /** The keys that end the input, as they are shown. */
+  readonly applyKey: string;
+  readonly cancelKey: string;
 }
 
 export interface FooterProps {
@@ -53,12 +56,12 @@ function flashSpans({ level, sentence, remedy }: Flash): readonly Spans[] {
   ];
 }
 
-function filterSpans({ input, hasSelectors }: Filter): Spans {
+function filterSpans({ input, hasSelectors, applyKey, cancelKey }: Filter): Spans {
   const forms = hasSelectors ? '!word, tag=value, #attribute' : '!word excludes';
   return [
     { text: ' /', tone: 'key' },
     ...inputSpans(input),
-    { text: `   enter applies, esc cancels, ${forms}`, tone: 'dim' },
+    { text: `   ${applyKey} applies, ${cancelKey} cancels, ${forms}`, tone: 'dim' },
   ];
 }
 

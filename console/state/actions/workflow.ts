@@ -30,7 +30,7 @@ export function wordsToConfirm({ phase }: WorkflowOverlay): string {
 
 /** Opens the dialog and asks the leader to run the checks. */
 export function beginWorkflow(state: State, parameters: WorkflowParameters, file?: SnapshotPlace): Step<State> {
-  return opened(state, { type: 'start', parameters, ...(file === undefined ? {} : { file }) }, parameters);
+  return opened(state, { type: 'start', parameters, file }, parameters);
 }
 
 /** Opens the dialog for resuming a failed operation, with its checks. */

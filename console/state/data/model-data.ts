@@ -54,7 +54,7 @@ export function readModel(state: State): Step<State> {
   const number = state.count + 1;
   const { kind, filter } = state.model;
   const reading = withModel({ ...state, count: number }, { pending: 1, reading: { number, pages: [], read: 0 } });
-  const params = { kind, limit: entitiesPageLimit, ...(filter === '' ? {} : { filter }) };
+  const params = { kind, limit: entitiesPageLimit, filter: filter === '' ? undefined : filter };
   return [reading, [pollRequest({ verb: 'model.list', number, params })]];
 }
 

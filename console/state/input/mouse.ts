@@ -56,7 +56,7 @@ function clickRow(state: State, { list, offset }: Hit): Step<State> {
   return [
     withView(state, {
       lists: { ...state.view.lists, [list]: withCursor(state, list, index, height) },
-      ...(panel === 'members' || panel === 'routers' || panel === 'events' ? { panel } : {}),
+      panel: panel === 'members' || panel === 'routers' || panel === 'events' ? panel : state.view.panel,
     }),
     [],
   ];

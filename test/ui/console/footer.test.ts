@@ -5,7 +5,7 @@ import { bindings, keyLabel, keymapOf } from '../../../console/keys.js';
 import { contextsOf } from '../../../console/state/input/keys.js';
 import { reduceAll } from '../../../console/state/reduce.js';
 import type { State } from '../../../console/state/state.js';
-import { keys, size } from './fixtures.js';
+import { healthyState, keys, size, stateAfter } from './fixtures.js';
 import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
@@ -28,6 +28,12 @@ test('every hint on every screen names the key of the operator, not the built-in
     hints.filter(([, key]) => key?.startsWith('alt-') !== true).map(([hint]) => hint),
     [],
   );
+});
+
+test('the hint beside a filter names the keys of the operator', (t) => {
+  const keymap = keymapOf(bindings.map((binding) => ({ ...binding, keys: [`alt-${binding.keys[0]}`] })));
+  const typing = stateAfter(healthyState(), ...keys('2', '/'));
+  t.regex(frameOf({ ...typing, keymap }), /alt-enter applies, alt-esc cancels/);
 });
 
 for (const [name, make] of Object.entries(scenes))

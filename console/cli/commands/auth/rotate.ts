@@ -188,7 +188,7 @@ async function rotateController(
   const withBoth = accessTo(access.store, access.servers);
   await leaveOldKey(context, withBoth, given, await askControllers(withBoth, name)).catch((error: unknown) => {
     const { code, message, remedy, details } = toQuorateError(error);
-    const both = `${message.replace('; nothing was changed', '')}; its new key is in ${keyPathOf(access, given)}`;
+    const both = `${message}; its new key is in ${keyPathOf(access, given)}`;
     throw QuorateError.fromWire({ code, message: both, remedy, details });
   });
   return dropOldKey(withBoth, given, Date.now());

@@ -298,7 +298,7 @@ function asEvent(change: ModelChange): EntityChangeEvent {
     timestamp: new Date(at).toISOString(),
     eventType: type,
     entityType: entityTypeOfKind[entity.kind] ?? entity.kind,
-    ...(by === undefined ? {} : { metadata: { author: { type: 'operator', id: by, name: by } } }),
+    metadata: by === undefined ? undefined : { author: { type: 'operator', id: by, name: by } },
     initialState: type === 'deleted' ? entity : null,
     finalState: type === 'deleted' ? null : entity,
     position,

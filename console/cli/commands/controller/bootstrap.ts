@@ -4,8 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { listed } from '../../../../messaging/text/words.js';
 import { refuseReadOnly } from '../../../read-only.js';
-import { clientSettings, setting } from '../../config/common.js';
-import { onOff } from '../../config/setting.js';
+import { clientSettings, dryRunSetting } from '../../config/common.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { always, defineCommand, inTarget } from '../command.js';
 import { understoodSettings } from '../operations/confirm-flags.js';
@@ -22,12 +21,7 @@ export const bootstrapCommand = defineCommand({
     'Controllers that were started with --bootstrap-expect do not form a cluster after a sign of an earlier one of this name: a member was heard, a router holds its model, or its backups are in the backup directory. Its volumes may only be missing. This command tells them to begin an empty cluster nevertheless. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.',
   changes: always,
   settings: {
-    dryRun: setting({
-      flag: 'dry-run',
-      group: 'Options',
-      describe: 'Only show the signs of the earlier cluster',
-      schema: onOff,
-    }),
+    dryRun: dryRunSetting('Only show the signs of the earlier cluster'),
     yes: operationSettings.yes,
     ...understoodSettings,
     ...clientSettings,

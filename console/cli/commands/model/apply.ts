@@ -97,8 +97,8 @@ export const applyCommand = defineCommand({
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
       const { view, leader } = await plan(context, client, manifests, given);
-      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).');
       await prepareWait(client, given);
+      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).');
       const { steps } = view.plan;
       const deletions = steps.filter(({ type }) => type === 'deleted').length;
       const asks = deletions > 0 && !given.yes;

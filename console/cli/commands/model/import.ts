@@ -88,6 +88,7 @@ export const importCommand = defineCommand({
       const missing =
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
         (plan.usesConfigs ? closedGate('typed-config', leader) : null);
+      await prepareWait(client, given);
       if (given.dryRun) {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];
         if (out.json) out.printJson(planJson(source, plan));
@@ -97,7 +98,6 @@ export const importCommand = defineCommand({
         return 0;
       }
       if (missing !== null) throw missing;
-      await prepareWait(client, given);
       out.note(lines.join('\n'));
       const count = sumOf(plan.create);
       if (count > 0 && !given.yes) await refuseReadOnly(connection, given);
