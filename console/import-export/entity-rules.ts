@@ -9,7 +9,7 @@ import { isJsonMap } from '../../messaging/kinds/document.js';
 import { findKind, kindNamed, type Spec } from '../../messaging/kinds/index.js';
 import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
-import { checkId, checkName, checkTags } from '../../messaging/kinds/labels.js';
+import { checkId, checkImportedVersion, checkName, checkTags } from '../../messaging/kinds/labels.js';
 import { type Entity, type EntityPatch, entityDraftSchema } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { policySides } from '../../messaging/selection.js';
@@ -22,6 +22,8 @@ export interface Draft {
   readonly name: string;
   readonly tags: Readonly<Record<string, string>>;
   readonly spec: Spec;
+  /** An entity from an export keeps its version. */
+  readonly version?: number | undefined;
 }
 
 /** Each function throws the error with which a controller would refuse the request. */
@@ -52,11 +54,12 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
     return Object.assign({}, spec, definition[how](Object.fromEntries(known)));
   };
   return {
-    checkNew({ kind, id, name, tags, spec }) {
+    checkNew({ kind, id, name, tags, spec, version = 1 }) {
       validate(compiled(entityDraftSchema), { kind, name, tags, spec }, 'invalid-entity', kind);
       checkName(kind, name);
       checkId(kind, id, name);
       checkTags(kind, tags);
+      checkImportedVersion(kind, version);
       const whole = parsed(kind, spec, 'parseSpec');
       const { schema } = whole;
       const problem = kind === 'configType' && isJsonMap(schema) ? schemas?.checkSchema(schema) : null;

@@ -99,7 +99,7 @@ function problemOf(definition: KindDefinition, spec: Spec, check: () => SchemaPr
   try {
     definition.parseSpec(spec);
   } catch (error) {
-    return toQuorateError(error).message.replace(`${definition.kind}: `, '');
+    return toQuorateError(error).message;
   }
   const problem = check();
   return problem === null ? null : `${problem.field}: ${problem.message}`;

@@ -24,6 +24,13 @@ export function checkId(kind: string, id: string | undefined, name: string): voi
   if (id !== undefined && id !== name) throw invalid(kind, 'id', 'must be the same as the name, or be left out');
 }
 
+/** Leaves room for later updates: routers refuse a version that is not a safe integer. */
+const importedVersionMax = 2 ** 52;
+
+export function checkImportedVersion(kind: string, version: number): void {
+  if (version > importedVersionMax) throw invalid(kind, 'version', `is greater than ${importedVersionMax}`);
+}
+
 export function checkTags(kind: string, tags: Readonly<Record<string, string | null>>): void {
   const entries = Object.entries(tags);
   if (entries.length > tagsMax) throw invalid(kind, 'tags', `has more than ${tagsMax} tags`);

@@ -5,12 +5,8 @@
  */
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
 import { kindNamed } from '../../messaging/kinds/index.js';
-import { invalid } from '../../messaging/kinds/kind.js';
-import { checkId, checkName, checkTags, defaultId } from '../../messaging/kinds/labels.js';
+import { checkId, checkImportedVersion, checkName, checkTags, defaultId } from '../../messaging/kinds/labels.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
-
-/** Leaves room for later updates: routers refuse a version that is not a safe integer. */
-const importedVersionMax = 2 ** 52;
 
 /**
  * Without an id the request's own becomes the entity's: then even a retry that comes after the journal has forgotten the
@@ -55,6 +51,6 @@ export function prepareImport(given: Entity, stamp: Stamp): ImportCommand {
   checkName(given.kind, given.name);
   checkId(given.kind, given.id, given.name);
   checkTags(given.kind, given.tags);
-  if (given.version > importedVersionMax) throw invalid(given.kind, 'version', `is greater than ${importedVersionMax}`);
+  checkImportedVersion(given.kind, given.version);
   return { type: 'import', ...stamp, entity: { ...given, spec: { ...kind.parseSpec(given.spec) } } };
 }

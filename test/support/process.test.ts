@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import test from 'ava';
 import { quorateMain, runProcess, runQuorate, startProcess } from './process.js';
@@ -60,16 +61,14 @@ test('the command line of this checkout runs', async (t) => {
   t.regex(stderr, /no-such-command/);
 });
 
-test('on a Node that is too old, the program says so in one sentence and exits 2', async (t) => {
-  const old =
-    process.env['QUORATE_TEST_OLD_NODE'] ?? ['/usr/bin/node', '/usr/local/bin/node'].find((file) => existsSync(file));
-  const version = old === undefined ? '' : (await runProcess(old, ['--version'])).stdout;
-  if (old === undefined || !/^v(1\d|20|21)\./.test(version)) {
-    t.log('skipped: this machine has no Node older than 22 (QUORATE_TEST_OLD_NODE names one)');
-    t.pass();
-    return;
-  }
-  const { code, stdout, stderr } = await runProcess(old, [quorateMain, 'status']);
+/** A Node before version 22, which `QUORATE_TEST_OLD_NODE` may name. */
+const oldNode = [process.env['QUORATE_TEST_OLD_NODE'] ?? '', '/usr/bin/node', '/usr/local/bin/node'].find(
+  (file) => existsSync(file) && /^v(1\d|20|21)\./.test(execFileSync(file, ['--version'], { encoding: 'utf8' })),
+);
+const withOldNode = oldNode === undefined ? test.skip : test;
+
+withOldNode('on a Node that is too old, the program says so in one sentence and exits 2', async (t) => {
+  const { code, stdout, stderr } = await runProcess(oldNode ?? '', [quorateMain, 'status']);
   t.deepEqual({ code, stdout, lines: stderr.trim().split('\n').length }, { code: 2, stdout: '', lines: 1 });
   t.regex(stderr, /needs Node/);
 });

@@ -8,6 +8,6 @@ test('the last change of a command is on the newest timeline, although its index
   const raft: Position = { timeline: { id: 'cluster', epoch: 2 }, indexType: 'raft', index: 7 };
   const items = [legacy, raft, { ...legacy, index: 901 }].map((position) => ({ kind: 'service', position }));
   const writes = new Writes({ signal: new AbortController().signal, onProgress: () => undefined });
-  await writes.run([items], async ({ position }) => position);
+  await writes.run<(typeof items)[number]>([items], async ({ position }) => position);
   t.deepEqual(writes.position, raft);
 });
