@@ -3,6 +3,7 @@
  * `SIMULATION_SEEDS` sets the number of runs.
  */
 import test from 'ava';
+import { scenario } from '../../support/shared-setup.js';
 import { type Coverage, Simulation } from './harness/simulation.js';
 
 const stepsEach = 3000;
@@ -55,13 +56,14 @@ if (only !== undefined) {
   });
 } else {
   const coverage: Coverage = new Map();
+  const step = scenario();
   for (let from = 1; from <= count; from += seedsEach) {
     const seeds = Array.from({ length: Math.min(seedsEach, count - from + 1) }, (_, at) => from + at);
-    test.serial(`seeds ${from} to ${seeds.at(-1)}: safe at every step, and in agreement at the end`, (t) => {
+    step(`seeds ${from} to ${seeds.at(-1)}: safe at every step, and in agreement at the end`, (t) => {
       t.notThrows(() => run(seeds, coverage));
     });
   }
-  test.serial('everything that a simulation is for has happened in it', (t) => {
+  step('everything that a simulation is for has happened in it', (t) => {
     const counts = [...coverage].sort(([a], [b]) => (a < b ? -1 : 1)).map(([what, times]) => `${what} ${times}`);
     t.log(`${count} seeds of ${stepsEach} steps: ${counts.join(', ')}`);
     for (const what of mustHappen) t.true((coverage.get(what) ?? 0) > 0, `never: ${what}`);
