@@ -7,7 +7,7 @@ import { type ApiClient, createApiClient } from '../api-client.js';
 import { QuorateError } from '../errors.js';
 import type { NatsConnection } from '../nats/connection.js';
 import type { ApiParams } from '../schemas/api.js';
-import type { OperationView } from '../schemas/operations.js';
+import { findingSchema, type OperationView } from '../schemas/operations.js';
 import type { RouterView } from '../schemas/router.js';
 import type { NodeStatus } from '../schemas/status.js';
 import { type Launch, type LaunchOptions, type Managed, managedProcess, type TestProcess } from './managed-process.js';
@@ -43,8 +43,12 @@ const transientChecks = [
   'rollback-understood',
 ];
 
-export const isRefusedBy = (error: unknown, check: string): boolean =>
-  error instanceof QuorateError && error.message.startsWith(`the check ${check} failed`);
+/** Whether this check is the first one that has refused an operation. */
+export function isRefusedBy(error: unknown, check: string): boolean {
+  if (!(error instanceof QuorateError)) return false;
+  const findings = findingSchema.array().safeParse(error.details?.['findings']).data;
+  return findings?.find(({ outcome }) => outcome === 'fail')?.check === check;
+}
 
 /** Starts a workflow, and repeats that while a transient check refuses it. */
 export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {

@@ -1,9 +1,12 @@
 /** A leader whose log cannot be written keeps the unstored entries, and hands leadership over at once. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
+import type { RaftStore } from '../../../node/storage/index.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 import { create, leaderOf, propose, startMember } from './members.js';
+
+type Batch = Parameters<RaftStore['persist']>[0];
 
 test('it hands over as soon as the others have committed without it, refuses writes meanwhile, and goes on with room', async (t) => {
   const nats = await startNatsServer();
@@ -11,12 +14,16 @@ test('it hands over as soon as the others have committed without it, refuses wri
   const members = await Promise.all(voters.map((id) => startMember({ id, url: nats.url, voters })));
   const leader = await leaderOf(members);
   const { raft } = leader.storage;
-  const write = raft.persist.bind(raft);
   const disk = { isFull: true };
-  raft.persist = (batch) => {
-    if (disk.isFull && (batch.entries?.length ?? 0) > 0) throw new QuorateError('storage-full');
-    write(batch);
+  const unlessFull = <Result>(write: (batch: Batch) => Result) => {
+    return (batch: Batch): Result => {
+      if (disk.isFull && (batch.entries?.length ?? 0) > 0) throw new QuorateError('storage-full');
+      return write(batch);
+    };
   };
+  raft.persist = unlessFull(raft.persist.bind(raft));
+  // A member syncs in the background if the disk has been slow.
+  if (raft.background !== undefined) raft.background.persist = unlessFull(raft.background.persist);
   const handedTo: (string | undefined)[] = [];
   const { core } = leader.member;
   const transfer = core.transferLeadership.bind(core);

@@ -6,7 +6,7 @@ import type { VersionRange } from '../../../messaging/protocol.js';
 import { eventLoopScheduler, systemClock } from '../../../node/member/clock.js';
 import { type AppliedEntry, Member, type ProposalOutcome } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
-import type { MemberTiming } from '../../../node/member/timing.js';
+import { type MemberTiming, timingOf } from '../../../node/member/timing.js';
 import { NatsTransport } from '../../../node/member/transport/nats-transport.js';
 import { type Command, encodeCommand } from '../../../node/model/index.js';
 import {
@@ -36,6 +36,8 @@ export interface TestMember {
 
 const clusterId = 'cluster-under-test';
 const clusterName = 'test';
+/** All members share one event loop. With the default timing, each stall of a busy machine would depose the leader. */
+const patientTiming = timingOf(1_500, 50);
 
 export interface StartMemberOptions {
   readonly id: string;
@@ -108,7 +110,7 @@ export async function startMember(options: StartMemberOptions): Promise<TestMemb
     clock: systemClock,
     scheduler: eventLoopScheduler,
     random: Math.random,
-    timing: options.timing,
+    timing: options.timing ?? patientTiming,
     compaction: options.compaction,
     protocol: options.protocol,
     listener: {

@@ -2,16 +2,18 @@
  * A controller that ends itself with SIGKILL as soon as its log says that a recovery has come to a step, in the middle of which
  * nothing of it is tidied up: NATS_URL CLUSTER ID DIRECTORY STEP
  */
+import { LogOutput } from '../../../messaging/text/log-output.js';
 import { runController } from '../../../node/server/run.js';
 
 const [url = '', cluster = '', nodeId = '', dataDirectory = '', last = ''] = process.argv.slice(2);
 const mark = `"step":"${last}"`;
 
-const { write } = process.stderr;
-process.stderr.write = ((...args: Parameters<typeof write>): boolean => {
-  if (String(args[0]).includes('"recovering"') && String(args[0]).includes(mark)) process.kill(process.pid, 'SIGKILL');
-  return write.apply(process.stderr, args);
-}) as typeof write;
+class FatalOutput extends LogOutput {
+  override write(line: string): void {
+    if (line.includes('"recovering"') && line.includes(mark)) process.kill(process.pid, 'SIGKILL');
+    super.write(line);
+  }
+}
 
 const controller = await runController({
   cluster,
@@ -23,5 +25,6 @@ const controller = await runController({
   bootstrap: false,
   restoreFrom: null,
   logLevel: 'info',
+  logOutput: new FatalOutput(process.stderr.fd),
 });
 process.once('SIGTERM', () => void controller.stop().then(() => process.exit(0)));
