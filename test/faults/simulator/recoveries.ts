@@ -165,7 +165,7 @@ export class Recoveries {
       const { code, message } = toQuorateError(error);
       this.#world.cover(`recovery: refused, ${code}`);
       // The survivor's removal may have been committed after it was chosen.
-      if (code === 'removed' && chosen.disk.model.meta()?.configuration.removed.includes(chosen.id) === true) return;
+      if (code === 'removed' && knowsOfRemoval(chosen)) return;
       if (!(error instanceof QuorateError) || !refusals.has(code))
         this.#world.violate('recovery', `${chosen.id} cannot go on alone: ${message}`);
     };
@@ -202,6 +202,11 @@ export class Recoveries {
       each.start();
     }
   }
+}
+
+/** The mark is synced at once, so a kill can leave it without the removal in the model. */
+function knowsOfRemoval({ id, disk }: SimulatedController): boolean {
+  return disk.removed !== null || disk.model.meta()?.configuration.removed.includes(id) === true;
 }
 
 /** Whether the controller has a sound disk, and belongs to the log that counts. */
