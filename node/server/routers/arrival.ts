@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RouterService } from './contract.js';
-import { type ContentsReport, ExpectedContents } from './expected-contents.js';
+import { type ContentsReport, EntityDigests, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
 import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
@@ -64,6 +64,7 @@ export class RouterArrival {
   readonly #asked = new Map<string, Asked>();
   #timeline = '';
   #copy: ModelCopy | null = null;
+  #digests = new EntityDigests();
   #looking: Promise<ArrivalReport> | null = null;
 
   constructor(options: ArrivalOptions) {
@@ -113,6 +114,7 @@ export class RouterArrival {
   /** Releases the copy of the model. */
   end(): void {
     this.#copy = null;
+    this.#digests = new EntityDigests();
   }
 
   async #look(except: ReadonlySet<string>): Promise<ArrivalReport> {
@@ -144,7 +146,7 @@ export class RouterArrival {
 
   #begin(timeline: string): void {
     this.#timeline = timeline;
-    this.#copy = null;
+    this.end();
     for (const known of [this.#verified, this.#expired, this.#different, this.#asked]) known.clear();
   }
 
@@ -175,12 +177,13 @@ export class RouterArrival {
     for (const index of indexes.slice(0, hashedPositionsMax)) {
       if (this.#copy === null) return;
       this.#copy = advanceCopy(this.#copy, reader, index, limits.sliceEntities);
-      if (this.#copy !== null) await this.#compare(this.#copy, byIndex.get(index) ?? []);
+      if (this.#copy === null) this.end();
+      else await this.#compare(this.#copy, byIndex.get(index) ?? []);
     }
   }
 
   async #compare({ entities }: ModelCopy, reports: readonly Reported[]): Promise<void> {
-    const expected = new ExpectedContents(entities);
+    const expected = new ExpectedContents(entities, this.#digests);
     let inSlice = 0;
     for (const { router, report } of reports) {
       const isSame = await expected.matches(router, report);

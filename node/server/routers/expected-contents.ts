@@ -14,26 +14,42 @@ import { inSlices } from './slices.js';
 /** A router's answer to the question what it holds. */
 export type ContentsReport = ModelReport | ModelSum;
 
+/**
+ * Keeps what was computed for the entities of one copy of the model: groups of routers share entities, and most survive from
+ * position to position. The maps are not weak, because collecting a large weak map stops the process for seconds.
+ */
+export class EntityDigests {
+  readonly termOf = cached(termOf);
+  readonly textOf = cached(hashedText);
+}
+
 /** Entities that several routers hold. */
 class Shared {
-  readonly #entities: readonly Entity[];
+  readonly #entities: Entity[] = [];
+  readonly #digests: EntityDigests;
   #sorted: readonly Entity[] | undefined;
   #sum: bigint | undefined;
   #sha256: string | undefined;
 
-  constructor(entities: Iterable<Entity>) {
-    this.#entities = [...entities];
+  private constructor(digests: EntityDigests) {
+    this.#digests = digests;
+  }
+
+  static async of(entities: Iterable<Entity>, digests: EntityDigests): Promise<Shared> {
+    const shared = new Shared(digests);
+    await inSlices(entities, (entity) => shared.#entities.push(entity));
+    return shared;
   }
 
   async sumWith(own: readonly Entity[]): Promise<string> {
     if (this.#sum === undefined) {
       let sum = 0n;
       await inSlices(this.#entities, (entity) => {
-        sum += cachedTerm(entity);
+        sum += this.#digests.termOf(entity);
       });
       this.#sum = sum;
     }
-    return formatSum(own.reduce((sum, entity) => sum + cachedTerm(entity), this.#sum));
+    return formatSum(own.reduce((sum, entity) => sum + this.#digests.termOf(entity), this.#sum));
   }
 
   async sha256With(own: readonly Entity[]): Promise<string> {
@@ -41,7 +57,7 @@ class Shared {
     this.#sorted ??= this.#entities.toSorted(byKindAndId);
     const hash = new EntityHash();
     // The text of a whole model is needed only once, and keeping it would double the memory of the copy.
-    const textOf = own.length === 0 ? hashedText : cachedText;
+    const textOf = own.length === 0 ? hashedText : this.#digests.textOf;
     // Sorting a list that is nearly in order takes linear time.
     await inSlices([...this.#sorted, ...own].sort(byKindAndId), (entity) => hash.addText(textOf(entity)));
     const digest = hash.digest();
@@ -57,6 +73,7 @@ interface Expected {
 
 export class ExpectedContents {
   readonly #entities: ReadonlyMap<string, Entity>;
+  readonly #digests: EntityDigests;
   #index: PartIndex | undefined;
   #whole: Shared | undefined;
   #pythonHash: Promise<string> | undefined;
@@ -64,8 +81,9 @@ export class ExpectedContents {
   readonly #parts = new Map<string, Shared>();
 
   /** @param entities must not change while this object is in use */
-  constructor(entities: ReadonlyMap<string, Entity>) {
+  constructor(entities: ReadonlyMap<string, Entity>, digests: EntityDigests) {
     this.#entities = entities;
+    this.#digests = digests;
   }
 
   async matches(
@@ -73,25 +91,25 @@ export class ExpectedContents {
     report: ContentsReport,
   ): Promise<boolean> {
     const isOwn = router.scope === 'own';
-    if (await isReported(isOwn ? this.#partOf(router.id, true) : this.#wholeModel(), report)) return true;
+    if (await isReported(await (isOwn ? this.#partOf(router.id, true) : this.#wholeModel()), report)) return true;
     if (!mayPredateConfigs(router)) return false;
-    if (isOwn) return isReported(this.#partOf(router.id, false), report);
+    if (isOwn) return isReported(await this.#partOf(router.id, false), report);
     if ('entitiesSum' in report) return false;
     this.#pythonHash ??= pythonHashOf([...this.#entities.values()]);
     return report.entitiesSha256 === (await this.#pythonHash);
   }
 
-  #wholeModel(): Expected {
-    this.#whole ??= new Shared(this.#entities.values());
+  async #wholeModel(): Promise<Expected> {
+    this.#whole ??= await Shared.of(this.#entities.values(), this.#digests);
     return { shared: this.#whole, own: [] };
   }
 
-  #partOf(router: string, withConfigs: boolean): Expected {
-    this.#index ??= new PartIndex(this.#entities);
+  async #partOf(router: string, withConfigs: boolean): Promise<Expected> {
+    this.#index ??= await PartIndex.of(this.#entities);
     const found = this.#index.find(router);
     const policies = found?.policies ?? [];
     const key = policies.map(({ id }) => id).join(' ');
-    const shared = this.#parts.get(key) ?? new Shared(this.#index.joinedBy(policies));
+    const shared = this.#parts.get(key) ?? (await Shared.of(this.#index.joinedBy(policies), this.#digests));
     this.#parts.set(key, shared);
     if (found === null) return { shared, own: [] };
     const configs = withConfigs ? this.#index.configGroups(found).flatMap(({ entities }) => [...entities]) : [];
@@ -105,15 +123,11 @@ async function isReported({ shared, own }: Expected, report: ContentsReport): Pr
     : report.entitiesSha256 === (await shared.sha256With(own));
 }
 
-/** Keeps results as long as the copy of the model: groups of routers share entities, and most survive from position to position. */
 function cached<Value>(make: (entity: Entity) => Value): (entity: Entity) => Value {
-  const known = new WeakMap<Entity, Value>();
+  const known = new Map<Entity, Value>();
   return (entity) => {
     const value = known.get(entity) ?? make(entity);
     known.set(entity, value);
     return value;
   };
 }
-
-const cachedTerm = cached(termOf);
-const cachedText = cached(hashedText);

@@ -13,6 +13,7 @@ import {
   selectionOf,
   selects,
 } from '../../../messaging/selection.js';
+import { inSlices } from './slices.js';
 
 export interface PartOfRouter {
   readonly self: Entity;
@@ -31,9 +32,12 @@ interface Kind {
   readonly byAttribute: Map<string, Entity[]>;
 }
 
+const emptyKind = (): Kind => ({ all: [], byAttribute: new Map() });
+
 export class PartIndex {
   readonly #entities: ReadonlyMap<string, Entity>;
-  readonly #kinds = new Map<string, Kind>();
+  readonly #sides = { serviceRoles: emptyKind(), identityRoles: emptyKind() };
+  readonly #servicesWithConfigs = emptyKind();
   /** Policies, indexed by how they select routers. */
   readonly #forAll: Entity[] = [];
   readonly #forId = new Map<string, Entity[]>();
@@ -41,13 +45,18 @@ export class PartIndex {
   /** Configs of the services that some policies join, by the ids of those policies. */
   readonly #joinedConfigs = new Map<string, ReadonlySet<Entity>>();
 
-  /** @param entities by `keyOf` */
-  constructor(entities: ReadonlyMap<string, Entity>) {
+  private constructor(entities: ReadonlyMap<string, Entity>) {
     this.#entities = entities;
-    for (const entity of entities.values()) {
-      if (entity.kind === 'policy') this.#addPolicy(entity);
-      else if (entity.kind === 'service' || entity.kind === 'identity') this.#add(entity);
-    }
+  }
+
+  /**
+   * Builds the index in slices. In one piece, a large model would hold up a leader for longer than an election timeout.
+   * @param entities by `keyOf`
+   */
+  static async of(entities: ReadonlyMap<string, Entity>): Promise<PartIndex> {
+    const index = new PartIndex(entities);
+    await inSlices(entities.values(), (entity) => index.#add(entity));
+    return index;
   }
 
   /** Null if the router is not in the model, so that nothing concerns it. */
@@ -61,21 +70,26 @@ export class PartIndex {
     return { self, policies: policies.sort((one, other) => (one.id < other.id ? -1 : 1)) };
   }
 
-  /** The policies with the services and identities that they join, each once. */
-  joinedBy(policies: readonly Entity[]): ReadonlySet<Entity> {
-    const found = new Set(policies);
+  /** The policies with the services and identities that they join, each once. They are found while the caller iterates. */
+  *joinedBy(policies: readonly Entity[]): Generator<Entity> {
+    yield* policies;
+    const found = new Set<Entity>();
     for (const policy of policies) {
-      for (const side of ['serviceRoles', 'identityRoles'] as const)
-        for (const entity of this.#selected(policy, side)) found.add(entity);
+      for (const side of ['serviceRoles', 'identityRoles'] as const) {
+        for (const entity of this.#selected(policy, side, this.#sides[side])) {
+          if (found.has(entity)) continue;
+          found.add(entity);
+          yield entity;
+        }
+      }
     }
-    return found;
   }
 
   /** The configs of a part with their types, each once: those of its services, then the router's own. No group is empty. */
   configGroups({ self, policies }: PartOfRouter): readonly ConfigGroup[] {
     const key = `${policies.map(({ id }) => id).join(' ')}/`;
-    const joined =
-      this.#joinedConfigs.get(key) ?? this.#configsOf(policies.flatMap((each) => this.#selected(each, 'serviceRoles')));
+    const servicesOf = (policy: Entity) => [...this.#selected(policy, 'serviceRoles', this.#servicesWithConfigs)];
+    const joined = this.#joinedConfigs.get(key) ?? this.#configsOf(policies.flatMap(servicesOf));
     this.#joinedConfigs.set(key, joined);
     const own = new Set([...this.#configsOf([self])].filter((entity) => !joined.has(entity)));
     const groups = [
@@ -92,19 +106,23 @@ export class PartIndex {
     return new Set([...configs, ...named('configType', configs.map(typeOfConfig))]);
   }
 
-  #selected(policy: Entity, side: PolicySide): readonly Entity[] {
+  /** May name an entity several times. */
+  *#selected(policy: Entity, side: PolicySide, among: Kind): Generator<Entity> {
     const selection = selectionOf(policy, side);
-    const kind = this.#kinds.get(policySides[side]);
-    if (selection.all) return kind?.all ?? [];
-    const named = [...selection.ids].flatMap((id) => this.#entities.get(keyOf({ kind: policySides[side], id })) ?? []);
-    return kind === undefined ? named : [...named, ...byAttributes(kind, selection)];
+    if (selection.all) return yield* among.all;
+    for (const id of selection.ids) {
+      const named = this.#entities.get(keyOf({ kind: policySides[side], id }));
+      if (named !== undefined) yield named;
+    }
+    yield* byAttributes(among, selection);
   }
 
   #add(entity: Entity): void {
-    const kind: Kind = this.#kinds.get(entity.kind) ?? { all: [], byAttribute: new Map() };
-    this.#kinds.set(entity.kind, kind);
-    kind.all.push(entity);
-    for (const attribute of attributesOf(entity)) addTo(kind.byAttribute, attribute, entity);
+    if (entity.kind === 'policy') this.#addPolicy(entity);
+    if (entity.kind === 'identity') addToKind(this.#sides.identityRoles, entity);
+    if (entity.kind !== 'service') return;
+    addToKind(this.#sides.serviceRoles, entity);
+    if (configIdsOf(entity).length > 0) addToKind(this.#servicesWithConfigs, entity);
   }
 
   #addPolicy(policy: Entity): void {
@@ -115,12 +133,22 @@ export class PartIndex {
   }
 }
 
-function byAttributes({ byAttribute }: Kind, { semantic, attributes }: Selection): readonly Entity[] {
+function* byAttributes({ byAttribute }: Kind, { semantic, attributes }: Selection): Generator<Entity> {
   const groups = attributes.map((attribute) => byAttribute.get(attribute) ?? []);
-  if (semantic === 'AnyOf') return groups.flat();
-  const [first = [], ...others] = groups;
-  const rest = others.map((group) => new Set(group));
-  return first.filter((entity) => rest.every((group) => group.has(entity)));
+  if (semantic === 'AnyOf') {
+    for (const group of groups) yield* group;
+    return;
+  }
+  const [smallest = []] = groups.sort((one, other) => one.length - other.length);
+  for (const entity of smallest) {
+    const held = attributesOf(entity);
+    if (attributes.every((attribute) => held.includes(attribute))) yield entity;
+  }
+}
+
+function addToKind(kind: Kind, entity: Entity): void {
+  kind.all.push(entity);
+  for (const attribute of attributesOf(entity)) addTo(kind.byAttribute, attribute, entity);
 }
 
 function addTo(map: Map<string, Entity[]>, key: string, entity: Entity): void {

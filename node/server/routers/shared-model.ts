@@ -190,14 +190,15 @@ export class SharedModel {
     for (let attempt = 0; attempt < limits.buildAttemptsMax; attempt += 1) {
       const copy = await copyModel(reader, yieldTurn, sliceEntities);
       if (copy === null) continue;
+      const { position, entities } = copy;
+      const index = await PartIndex.of(entities);
       this.#built += 1;
       const now = this.#options.now();
-      const { position, entities } = copy;
       const id = `${position.timeline.epoch}-${position.index}-${this.#built}`;
       const model: BuiltModel = {
         id,
         position,
-        copy: { entities, index: new PartIndex(entities) },
+        copy: { entities, index },
         whole: null,
         parts: new Map(),
         builtAt: now,

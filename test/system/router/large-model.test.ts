@@ -1,0 +1,39 @@
+/** A leader compares routers with a large model in slices, because one long turn would cost it the leadership. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import test from 'ava';
+import type { Entity } from '../../../messaging/index.js';
+import { EntityDigests, ExpectedContents } from '../../../node/server/routers/expected-contents.js';
+import { serviceLimits } from '../../../node/server/routers/limits.js';
+import { keyOf } from '../../../node/server/routers/part-index.js';
+
+const services = 10 * serviceLimits.sliceEntities;
+
+test('finding and summing the part of a router never reads the whole model in one turn', async (t) => {
+  const reads = { inTurn: 0, inTurnMax: 0 };
+  const entityOf = (kind: string, id: string, spec: Entity['spec']): Entity => ({
+    kind,
+    id,
+    name: id,
+    version: 1,
+    createdAt: 1,
+    updatedAt: 1,
+    tags: {},
+    get spec() {
+      reads.inTurn += 1;
+      reads.inTurnMax = Math.max(reads.inTurnMax, reads.inTurn);
+      return spec;
+    },
+  });
+  const policy = { type: 'Dial', semantic: 'AllOf', routerRoles: ['@r'], serviceRoles: ['#a', '#b'] };
+  const entities = [
+    entityOf('router', 'r', {}),
+    entityOf('policy', 'p', policy),
+    ...Array.from({ length: services }, (_, at) => entityOf('service', `s${at}`, { roleAttributes: ['a', 'b'] })),
+  ];
+  const expected = new ExpectedContents(new Map(entities.map((each) => [keyOf(each), each])), new EntityDigests());
+  const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
+  const matching = expected.matches({ id: 'r', scope: 'own', protocolVersion: 6 }, { position, entitiesSum: '0' });
+  while ((await Promise.race([matching, nextTurn()])) === undefined) reads.inTurn = 0;
+  t.false(await matching);
+  t.true(reads.inTurnMax > 0 && reads.inTurnMax < services, `${reads.inTurnMax} reads in one turn`);
+});
