@@ -14,7 +14,10 @@ export interface SyncWatchHooks {
   readonly failed: (error: unknown) => void;
 }
 
-/** After a sync of this length, heartbeats would suffer, so the following syncs leave the main thread for a while. */
+/**
+ * With several syncs of this length in a row, heartbeats would suffer, so the following syncs leave the main thread for a while.
+ * That costs throughput, so a single one is not enough: a checkpoint or a busy processor takes that long on a fast disk too.
+ */
 const blockingMsMax = 25;
 const backgroundForMs = 60_000;
 /** The disk is slow after `slowSyncsMin` syncs of this length in a row, or after a single one of `verySlowMs`. */
@@ -61,7 +64,8 @@ export class SyncWatch {
   /** Notes a finished sync. */
   note(durationMs: number): void {
     if (this.#recent.push(durationMs) > slowSyncsMin) this.#recent.shift();
-    if (durationMs < blockingMsMax) return;
+    const isBlocking = this.#recent.length === slowSyncsMin && this.#recent.every((each) => each >= blockingMsMax);
+    if (durationMs < slowMs && !isBlocking) return;
     const nowMs = this.#hooks.clock.monotonicMs();
     this.#backgroundUntilMs = nowMs + backgroundForMs;
     if (durationMs >= slowMs) this.#lastSlowAtMs = nowMs;
