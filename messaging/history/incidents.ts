@@ -174,9 +174,13 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return readLeaderless(groups, event, at);
     case 'writes.resumed':
       return readResumed(groups, event, at);
-    case 'leadership.gained':
-      groups.close(event, at, noLeader, [event.leaderId ?? event.event_src_id, 'was elected', at]);
+    case 'leadership.gained': {
+      const leader = event.leaderId ?? event.event_src_id;
+      // A leader reports the return of every member except itself.
+      groups.close(event, at, away(leader), [leader, 'came back', at]);
+      groups.close(event, at, noLeader, [leader, 'was elected', at]);
       return;
+    }
     case 'operation.finished':
       if (hasFailed(event)) readFailure(groups, event, at);
       return;

@@ -56,7 +56,7 @@ class Cluster {
     const { storage } = openQuietDisk(id, {
       persisted: () => {
         this.done.push(`${id} writes`);
-        if (this.slow.has(id)) nowMs += 50;
+        if (this.slow.has(id)) nowMs += 100;
       },
     });
     const background: BackgroundSync = {

@@ -67,14 +67,15 @@ test.serial('every incident ends when the cluster is whole again, whoever leads 
   cluster.pause(second);
   await eventually(() => heard.has('state.is_leaderless'), { what: 'the leader to have stepped down' });
   for (const id of [first, second]) cluster.resume(id);
-  const incidents = await eventually(
+  let incidents: Awaited<ReturnType<typeof incidentsNow>> = [];
+  await eventually(
     async () => {
-      const found = await incidentsNow();
+      incidents = await incidentsNow();
       return (
-        found.some(({ cause }) => cause.includes('writes waited')) && found.every(({ endedAt }) => endedAt) && found
+        incidents.some(({ cause }) => cause.includes('writes waited')) && incidents.every(({ endedAt }) => endedAt)
       );
     },
-    { what: 'the incident to end' },
+    { what: 'the incident to end', show: () => incidents.map(({ cause, endedAt }) => ({ cause, endedAt })) },
   );
   t.regex(incidents.map(({ cause }) => cause).join(), /came back/);
 });

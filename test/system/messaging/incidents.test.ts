@@ -63,6 +63,15 @@ test('a leader that was killed, the election and its return are one incident', (
   );
 });
 
+test('the absence of a member ends when it is elected, although no leader reports its return', (t) => {
+  const [incident] = incidentsOf([
+    said(1, 'c2', 'peer.disconnected', about('c3')),
+    said(3, 'c2', 'quorum.lost'),
+    said(6, 'c3', 'leadership.gained', { leaderId: 'c3', term: 3 }),
+  ]);
+  t.is(incident && took(incident), 5);
+});
+
 test('a planned change of leader is no incident; a member that was stopped has that as its reason', (t) => {
   const handedOver = said(1, 'c1', 'writes.resumed', {
     leaderId: 'c1',
