@@ -5,6 +5,7 @@ import { type ConnectionOptions, type NatsConnection, openConnection } from '../
 import { addressOf } from '../../messaging/nats/server-order.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { type Deployment, type Identity, isOperatorMode, registrarName, serversOf } from './deployment.js';
+import { type FolderFlags, folderFlags } from './folder-flags.js';
 import type { AuthStore } from './store.js';
 
 export interface Access {
@@ -25,6 +26,12 @@ const requestMaxMs = 5_000;
 export function accessTo(store: AuthStore, servers: readonly string[] | undefined): Access {
   const deployment = store.read();
   return { store, deployment, servers: servers ?? serversOf(deployment) };
+}
+
+/** The flags with which another command uses the same folder and servers. */
+export function flagsOf({ store, deployment, servers }: Access): FolderFlags {
+  const isOwn = servers.join() === serversOf(deployment).join();
+  return folderFlags({ directory: store.directory, servers: isOwn ? undefined : servers });
 }
 
 /**

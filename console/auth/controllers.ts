@@ -6,6 +6,7 @@ import type { ApiParams, ApiResult } from '../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
+import { FolderError } from './folder-flags.js';
 
 export interface ControllerFacts {
   readonly statuses: readonly NodeStatus[];
@@ -68,7 +69,7 @@ async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]
 /** Has the controller create its next key, and returns the public half. */
 export async function createKeyOn(access: Access, id: string): Promise<string> {
   const made = await withControllers(access, (client) => client.request('key.create', {}, { node: id }));
-  if (made instanceof QuorateError) throw made;
+  if (made instanceof QuorateError) throw notSwitched(id, made);
   return made.publicKey;
 }
 
@@ -78,8 +79,15 @@ export async function switchKeyOn(access: Access, id: string, key: ApiParams<'ke
     client.request('key.switch', key, { node: id, timeoutMs: switchMaxMs }),
   );
   if (!(failure instanceof QuorateError)) return;
-  throw new QuorateError('operation-failed', `${id} did not switch to its new key: ${failure.message}`, {
-    remedy: `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${id}\`.`,
-    cause: failure,
-  });
+  throw notSwitched(id, failure);
+}
+
+function notSwitched(id: string, failure: QuorateError): FolderError {
+  return new FolderError(
+    'operation-failed',
+    `${id} did not switch to its new key: ${failure.message}`,
+    ({ dirAndNats }) =>
+      `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${id}${dirAndNats}\`.`,
+    failure,
+  );
 }

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../messaging/nats/permissions.js';
+import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 
 export const managedRoles = ['controller', 'router', 'operator'] as const;
@@ -131,12 +132,11 @@ export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'p
       (each.role === identity.role || (sharesNames(each.role) && sharesNames(identity.role))),
   );
   if (other !== undefined)
-    throw new QuorateError('already-exists', `there is ${other.role} ${other.name} already`, {
-      remedy:
-        other.role === identity.role
-          ? `A new key: \`quorate auth rotate ${other.role} ${other.name}\`.`
-          : 'Choose another name: controllers and operators share theirs.',
-    });
+    throw new FolderError('already-exists', `there is ${other.role} ${other.name} already`, ({ dirAndNats }) =>
+      other.role === identity.role
+        ? `A new key: \`quorate auth rotate ${other.role} ${other.name}${dirAndNats}\`.`
+        : 'Choose another name: controllers and operators share theirs.',
+    );
   return { ...deployment, identities: [...deployment.identities, { ...identity, previousKey: null }] };
 }
 
@@ -180,10 +180,7 @@ export function withKeys(
 
 /** A second token for a router replaces the first. @throws QuorateError `already-exists`, `overloaded` */
 export function withEnrolment(deployment: Deployment, enrolment: Enrolment, now: number): Deployment {
-  if (identityOf(deployment, 'router', enrolment.router) !== undefined)
-    throw new QuorateError('already-exists', `router ${enrolment.router} has a key already`, {
-      remedy: `Revoke it first: \`quorate auth revoke router ${enrolment.router}\`.`,
-    });
+  if (identityOf(deployment, 'router', enrolment.router) !== undefined) throw routerHasKey(enrolment.router);
   const others = withoutExpired(deployment, now).enrolments.filter((each) => each.router !== enrolment.router);
   if (others.length >= enrolmentsMax)
     throw new QuorateError('overloaded', `${others.length} tokens wait to be used`, {
@@ -235,7 +232,7 @@ export function principalOf({ role, name, access }: Pick<Identity, 'role' | 'nam
 export function known(deployment: Deployment, role: ManagedRole, name: string): Identity {
   const identity = identityOf(deployment, role, name);
   if (identity !== undefined) return identity;
-  throw new QuorateError('not-found', `there is no ${role} ${name}`, { remedy: 'See `quorate auth list`.' });
+  throw notInFolder(`${role} ${name}`);
 }
 
 /** The form of names for this role. */

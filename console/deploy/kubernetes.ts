@@ -5,6 +5,7 @@ import { parseAllDocuments, stringify } from 'yaml';
 import { QuorateError } from '../../messaging/errors.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { serversOf } from '../auth/deployment.js';
+import { folderFlags } from '../auth/folder-flags.js';
 import { controllerFiles, type FileText, natsHostFiles } from '../auth/operator/index.js';
 import type { AuthStore } from '../auth/store.js';
 import { packageRoot } from '../place.js';
@@ -32,7 +33,7 @@ export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now
   for (const id of controllerIdsOf(plan))
     if (!(await ensureKey(store, id, now)))
       throw new QuorateError('not-found', `the key of controller ${id} was revoked`, {
-        remedy: `Give it a new one with \`quorate auth add controller ${id}\`, or lower --replicas.`,
+        remedy: `Give it a new one with \`quorate auth add controller ${id}${folderFlags(store).dir}\`, or lower --replicas.`,
       });
   const nats = natsFilesOf(store, plan, now);
   const controllers = controllerFilesOf(store, plan);

@@ -9,6 +9,7 @@ import { QuorateError, validate } from '../../messaging/errors.js';
 import { nodeIdSchema } from '../../messaging/identifiers.js';
 import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
 import type { Deployment } from '../auth/deployment.js';
+import { FolderError, folderFlags } from '../auth/folder-flags.js';
 import type { AuthStore } from '../auth/store.js';
 
 const hostSchema = z.object({
@@ -77,7 +78,7 @@ export function readHostsPlan(store: AuthStore): HostsPlan {
       remedy: 'Name the folder that `quorate deploy plan` made with --dir.',
     });
   throw new QuorateError('invalid-config', `${store.directory} holds a plan for Kubernetes, which has no hosts`, {
-    remedy: 'Change the number of controllers with `quorate deploy plan --replicas N`.',
+    remedy: `Change the number of controllers with \`quorate deploy plan --replicas N${folderFlags(store).dir}\`.`,
   });
 }
 
@@ -124,9 +125,11 @@ export function withHost(
   }
   const rival = plan.hosts.find((each) => replaces !== undefined && each.replaces === replaces);
   if (rival !== undefined)
-    throw new QuorateError('already-exists', `${rival.id} on ${rival.address} replaces ${replaces} already`, {
-      remedy: `To give that host up: \`quorate deploy remove ${rival.id}\`.`,
-    });
+    throw new FolderError(
+      'already-exists',
+      `${rival.id} on ${rival.address} replaces ${replaces} already`,
+      ({ dir }) => `To give that host up: \`quorate deploy remove ${rival.id}${dir}\`.`,
+    );
   if (replaces !== undefined) plannedHost(plan, replaces);
   const names = [...identities, ...revoked].filter(({ role }) => role !== 'router').map(({ name }) => name);
   const used = new Set([...names, ...plan.retired, ...plan.hosts.map((each) => each.id)]);

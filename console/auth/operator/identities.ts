@@ -1,6 +1,6 @@
 /** Issues the creds of controllers, operators and routers. No NATS server needs to hear of them. */
 import { existsSync } from 'node:fs';
-import { QuorateError, validate } from '../../../messaging/errors.js';
+import { validate } from '../../../messaging/errors.js';
 import { readCreds } from '../../../messaging/nats/credential-files.js';
 import { formatCreds } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
@@ -17,6 +17,7 @@ import {
   principalOf,
   withIdentity,
 } from '../deployment.js';
+import { FolderError } from '../folder-flags.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
 import type { FileText } from './server-files.js';
@@ -63,9 +64,11 @@ export async function addIdentity(
 export function controllerFiles(store: AuthStore, id: string): readonly FileText[] {
   const credsFile = store.credsFile(known(store.read(), 'controller', id));
   if (!existsSync(credsFile))
-    throw new QuorateError('not-found', `the seed of controller ${id} is only on its host`, {
-      remedy: `Create a second key here: \`quorate auth rotate controller ${id} --keep-old\`.`,
-    });
+    throw new FolderError(
+      'not-found',
+      `the seed of controller ${id} is only on its host`,
+      ({ dirAndNats }) => `Create a second key here: \`quorate auth rotate controller ${id} --keep-old${dirAndNats}\`.`,
+    );
   return [
     { name: 'controller.creds', text: readCreds(credsFile), secret: true },
     { name: 'router-signing.seed', text: `${signingSeed(store, 'router')}\n`, secret: true },

@@ -10,6 +10,7 @@ import { formatCreds } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { linkPermissionsOf, type Permissions } from '../../../messaging/nats/permissions.js';
 import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } from '../deployment.js';
+import { notInFolder } from '../folder-flags.js';
 import { hostAndPort } from '../host.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
@@ -38,7 +39,7 @@ export function leafOf({ leaves = [] }: Deployment, name: string): Leaf | undefi
 export function knownLeaf(deployment: Deployment, name: string): Leaf {
   const leaf = leafOf(deployment, name);
   if (leaf !== undefined) return leaf;
-  throw new QuorateError('not-found', `there is no leaf node ${name}`, { remedy: 'See `quorate auth list`.' });
+  throw notInFolder(`leaf node ${name}`);
 }
 
 export function withLeaf(deployment: Deployment, name: string, leaf: Leaf | null): Deployment {

@@ -14,6 +14,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import { type Access, withControllers } from '../access.js';
 import { type Deployment, identityOf, inOperatorMode, keysOf, withoutIdentity, withRevocation } from '../deployment.js';
 import type { Applied } from '../effect.js';
+import { notInFolder, routerHasKey } from '../folder-flags.js';
 import { allOfKind, type Marked, markRevoked, routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
 import { leavesWith } from './leaf.js';
@@ -30,9 +31,7 @@ export async function issueToken(
   expiresAt: number,
 ): Promise<{ readonly seed: string; readonly jwt: string }> {
   const { trust } = inOperatorMode(access.deployment, 'this token');
-  const hasKey = new QuorateError('already-exists', `router ${router} has a key already`, {
-    remedy: `Revoke it first: \`quorate auth revoke router ${router}\`.`,
-  });
+  const hasKey = routerHasKey(router);
   if (identityOf(access.deployment, 'router', router) !== undefined) throw hasKey;
   const { publicKey, seed } = createKeyPair();
   const signer = { account: trust.account, seed: signingSeed(access.store, 'enrolment') };
@@ -67,8 +66,7 @@ export async function revokeRouter(access: Access, router: string, now: number):
     const isKnown = isInFolder || (await routerEntity(client, router)) !== null;
     return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
   });
-  if (marked === null)
-    throw new QuorateError('not-found', `there is no router ${router}`, { remedy: 'See `quorate auth list`.' });
+  if (marked === null) throw notInFolder(`router ${router}`);
   const leaves = leavesWith(deployment, router).map(({ name }) => name);
   const revoke = (signed: readonly string[]): Promise<Applied> =>
     push(access, { leaves, change: (held) => withoutRouter(held, router, signed, now) }, now);

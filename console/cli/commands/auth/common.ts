@@ -1,9 +1,8 @@
 /** Settings and functions shared by the commands of `quorate auth`. */
 
 import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { type Access, accessTo, keyPathOf } from '../../../auth/access.js';
+import { type Access, accessTo, flagsOf, keyPathOf } from '../../../auth/access.js';
 import {
   type Identity,
   isOperatorMode,
@@ -13,13 +12,13 @@ import {
   serversOf,
 } from '../../../auth/deployment.js';
 import { type Applied, serversIn, testedSentence } from '../../../auth/effect.js';
+import { defaultFolder, FolderError } from '../../../auth/folder-flags.js';
 import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
 import { AuthStore } from '../../../auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
 import { choice, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
-import { defaultFolder, withFolderFlags } from './folder-flags.js';
 
 export const folderSetting = setting({
   flag: 'dir',
@@ -67,12 +66,6 @@ export function accessOf(given: { directory: string; servers: readonly string[] 
   return accessTo(openStore(given.directory), given.servers);
 }
 
-/** Completes the commands in `text`, so that they use the same folder and servers. */
-export function adviceFor({ store, deployment, servers }: Access, text: string): string {
-  const isOwn = servers.join() === serversOf(deployment).join();
-  return withFolderFlags(text, { directory: store.directory, servers: isOwn ? undefined : servers });
-}
-
 /** In operator mode, revoking the key of a controller does not end all access of its host. */
 export const remainingAccess =
   'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/security.md.';
@@ -82,7 +75,7 @@ export interface Outcome {
   readonly done: string;
   /** True before that. */
   readonly pending: string;
-  /** In operator mode, the command that tests the servers again. */
+  /** In operator mode, the command that tests the servers again, with its flags. */
   readonly again?: string;
 }
 
@@ -100,7 +93,7 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
     pending(out, outcome.pending),
     how,
     `  ${when}`,
-    `  Then: ${adviceFor(access, outcome.again ?? 'quorate auth push')}`,
+    `  Then: ${outcome.again ?? `quorate auth push${flagsOf(access).dirAndNats}`}`,
   ];
 }
 
@@ -112,9 +105,12 @@ export function exitCodeOf({ deployment }: Access, { seen }: Applied): ExitCode 
 /** Static keys. @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before. */
 export function refuseWithoutEffect({ deployment }: Access, applied: Applied, what: string): void {
   if (applied.seen !== false || isOperatorMode(deployment)) return;
-  throw new QuorateError('operation-failed', `${applied.reload.sentence}, but ${what} (${testedSentence(applied)})`, {
-    remedy: 'Read the log of nats-server; nats-server -t -c FILE tests its configuration. Then: `quorate auth push`.',
-  });
+  throw new FolderError(
+    'operation-failed',
+    `${applied.reload.sentence}, but ${what} (${testedSentence(applied)})`,
+    ({ dirAndNats }) =>
+      `Read the log of nats-server; nats-server -t -c FILE tests its configuration. Then: \`quorate auth push${dirAndNats}\`.`,
+  );
 }
 
 /** The flags with which an identity of this folder connects. */

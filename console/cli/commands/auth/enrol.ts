@@ -6,6 +6,7 @@ import { escapedLine } from '../../../../messaging/text/escapes.js';
 import type { Access } from '../../../auth/access.js';
 import { isOperatorMode, serversOf, withEnrolment } from '../../../auth/deployment.js';
 import type { Reload } from '../../../auth/effect.js';
+import { folderFlags } from '../../../auth/folder-flags.js';
 import { nothingToApply, operatorMode } from '../../../auth/keys.js';
 import { runRegistrar } from '../../../auth/registrar.js';
 import { reload, reloadCommandRemedy, reloadsAll } from '../../../auth/reload.js';
@@ -15,7 +16,7 @@ import { choice, durationMs, formatDuration } from '../../config/setting.js';
 import { argument, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
 import { accessOf, folderSetting, nameArgument, openStore, reachSetting } from './common.js';
-import { defineFolderCommand } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 
 const validMinMs = 1_000;
 const validMaxMs = 7 * 24 * 3_600_000;
@@ -116,7 +117,7 @@ export const authServeCommand = defineFolderCommand({
     if (isOperatorMode(accessOf(given).deployment))
       throw usageError(
         'in operator mode, the controllers enrol routers',
-        'Just create a token: `quorate auth enrol router NAME`.',
+        `Just create a token: \`quorate auth enrol router NAME${folderFlags(given).dirAndNats}\`.`,
       );
     await runRegistrar({
       store: openStore(given.directory),

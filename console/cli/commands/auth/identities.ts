@@ -25,7 +25,7 @@ import {
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
-import { defineFolderCommand } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 
 export const authAddCommand = defineFolderCommand({
   path: ['auth', 'add'],

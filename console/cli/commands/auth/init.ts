@@ -10,6 +10,7 @@ import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { keyPathOf } from '../../../auth/access.js';
 import { serverDays } from '../../../auth/certificate.js';
 import { type Deployment, isOperatorMode, type ManagedRole, registrarName } from '../../../auth/deployment.js';
+import { folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
 import { operatorMode, type Who, withNewSeed } from '../../../auth/keys.js';
 import { fileNames } from '../../../auth/nats-config.js';
@@ -21,7 +22,7 @@ import { anyText, choice, integer, list, onOff, path, text } from '../../config/
 import type { Output } from '../../output/output.js';
 import { defineGroup, usageError } from '../command.js';
 import { connectionFlags, done, folderSetting, openStore, pending } from './common.js';
-import { defineFolderCommand, withFolderFlags } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 
 const hostList = list(text(hostSchema));
 const reloadCommandText =
@@ -250,9 +251,7 @@ export const authSetCommand = defineFolderCommand({
     const now = reloadCommand === null ? 'the nats-server of this machine gets a signal' : 'the command runs';
     if (out.json) out.printJson({ reloadCommand });
     else
-      out.print(
-        `${done(out, `after each change, ${now}`)}\n  to try it: ${withFolderFlags('quorate auth push', given)}`,
-      );
+      out.print(`${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push${folderFlags(given).dir}`);
   },
 });
 
@@ -276,10 +275,11 @@ export const authCertificateCommand = defineFolderCommand({
   examples: [{ comment: 'Before the old certificate expires', line: 'quorate auth certificate' }],
   async run({ out }, given) {
     const store = openStore(given.directory);
+    const { dir } = folderFlags(given);
     if (given.hosts !== undefined && readPlan(store) !== null)
       throw usageError(
         'the hosts of a planned deployment come from its plan',
-        'Change them with `quorate deploy add HOST` and `quorate deploy remove ID`; in Kubernetes, with `quorate deploy plan --external-hosts HOST`.',
+        `Change them with \`quorate deploy add HOST${dir}\` and \`quorate deploy remove ID${dir}\`; in Kubernetes, with \`quorate deploy plan --external-hosts HOST${dir}\`.`,
       );
     const now = Date.now();
     const deployment = await store.change(now, (held) => {
@@ -317,10 +317,7 @@ async function renewForEachHost(
   const sentence = [
     ...(isPlanned
       ? [
-          withFolderFlags(
-            'run `quorate deploy plan` again, and install the new bundles, which hold new certificates',
-            store,
-          ),
+          `run \`quorate deploy plan${folderFlags(store).dir}\` again, and install the new bundles, which hold new certificates`,
         ]
       : []),
     ...(folders.length === 0

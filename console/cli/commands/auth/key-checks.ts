@@ -8,7 +8,6 @@ import type { SettingTable, SettingValues } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
 import type { CommandContext, ExitCode } from '../command.js';
-import { adviceFor } from './common.js';
 
 export const keyCheckSettings = {
   dryRun: dryRunSetting('Run the checks, and change nothing'),
@@ -27,8 +26,7 @@ export interface KeyChecks {
 }
 
 function linesOf({ out }: CommandContext, access: Access, { title, findings }: KeyChecks): readonly string[] {
-  const shown = findings.map((each) => ({ ...each, remedy: adviceFor(access, each.remedy) }));
-  const checks = findings.length === 0 ? [] : ['', 'Checks', ...findingLines(out, shown), ''];
+  const checks = findings.length === 0 ? [] : ['', 'Checks', ...findingLines(out, findings), ''];
   return [`${out.style('bold', title)} in cluster ${access.deployment.cluster}`, ...checks];
 }
 

@@ -5,6 +5,7 @@ import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../../messaging/text/words.js';
 import type { Access } from '../../../auth/access.js';
 import { type Deployment, inOperatorMode } from '../../../auth/deployment.js';
+import { folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
 import { operatorMode } from '../../../auth/keys.js';
 import { fileNames } from '../../../auth/nats-config.js';
@@ -13,7 +14,7 @@ import { integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 import { accessOf, appliedLines, done, exitCodeOf, folderSetting, reachSetting } from './common.js';
-import { defineFolderCommand, withFolderFlags } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 
 const defaultFolder = '/etc/quorate/leaf';
 const defaultStateFolder = '/var/lib/quorate-leaf';
@@ -115,7 +116,9 @@ export const authLeafCommand = defineFolderCommand({
           `  copy its files into ${wanted.folder} on ${host}, and there: nats-server -c ${shellWord(`${wanted.folder}/${fileNames.server}`)}`,
           ...(before === undefined
             ? []
-            : [`  once it runs from the new files: ${withFolderFlags(`quorate auth leaf ${name} --drop-old`, given)}`]),
+            : [
+                `  once it runs from the new files: quorate auth leaf ${name} --drop-old${folderFlags(given).dirAndNats}`,
+              ]),
         ].join('\n'),
       );
     return 0;

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { plural } from '../../../../messaging/text/words.js';
-import type { Access } from '../../../auth/access.js';
+import { type Access, flagsOf } from '../../../auth/access.js';
 import { keyLossFindings } from '../../../auth/controller-checks.js';
 import { askControllers } from '../../../auth/controllers.js';
 import {
@@ -22,7 +22,6 @@ import type { Output } from '../../output/output.js';
 import { argument, type ExitCode } from '../command.js';
 import {
   accessOf,
-  adviceFor,
   appliedLines,
   exitCodeOf,
   folderSetting,
@@ -32,7 +31,7 @@ import {
   refuseWithoutEffect,
   remainingAccess,
 } from './common.js';
-import { defineFolderCommand } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 import { keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
 
 const revocable = [...managedRoles, 'leaf'] as const;
@@ -110,7 +109,7 @@ function report(
   const isIncomplete = isUntold && isOperatorMode(access.deployment);
   const seen = isIncomplete && applied.seen === true ? null : applied.seen;
   const code = exitCodeOf(access, { ...applied, seen });
-  const again = adviceFor(access, `quorate auth revoke ${role} ${name}`);
+  const again = `quorate auth revoke ${role} ${name}${flagsOf(access).dirAndNats}`;
   if (out.json) {
     out.printJson({ role, name, ...applied, seen, model: isUntold ? 'not-told' : marked });
     return code;

@@ -5,7 +5,7 @@ import { ok } from '../../../../messaging/finding.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { readTextFile } from '../../../../messaging/text/text-file.js';
-import { type Access, accessTo, keyPathOf } from '../../../auth/access.js';
+import { type Access, accessTo, flagsOf, keyPathOf } from '../../../auth/access.js';
 import { keyLossFindings, reloadFindings } from '../../../auth/controller-checks.js';
 import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../auth/controllers.js';
 import { identityOf, inOperatorMode, isOperatorMode, known } from '../../../auth/deployment.js';
@@ -17,7 +17,6 @@ import type { Output } from '../../output/output.js';
 import { type CommandContext, type ExitCode, usageError } from '../command.js';
 import {
   accessOf,
-  adviceFor,
   appliedLines,
   done,
   exitCodeOf,
@@ -27,7 +26,7 @@ import {
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
-import { defineFolderCommand } from './folder-flags.js';
+import { defineFolderCommand } from './folder-command.js';
 import { type KeyCheckSettings, keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
 
 type Given = KeyCheckSettings & Who & { readonly keepOld: boolean; readonly dropOld: boolean };
@@ -92,12 +91,13 @@ function refuseForeignKey(access: Access, { role, name, dropOld }: Given): void 
     });
   const identity = known(access.deployment, role, name);
   if (dropOld || (isOperator && role === 'controller') || existsSync(keyPathOf(access, identity))) return;
+  const { dirAndNats } = flagsOf(access);
   const again =
     role === 'router'
       ? `quorate auth enrol router ${name}`
       : `quorate auth add ${role} ${name}${identity.access === undefined ? '' : ` --access ${identity.access}`}`;
   throw new QuorateError('not-found', `the seed of ${role} ${name} is not here: its key was made elsewhere`, {
-    remedy: `Revoke it, and let it in again: \`quorate auth revoke ${role} ${name}\`, \`${again}\`.`,
+    remedy: `Revoke it, and let it in again: \`quorate auth revoke ${role} ${name}${dirAndNats}\`, \`${again}${dirAndNats}\`.`,
   });
 }
 
@@ -107,12 +107,14 @@ const storesItsKey = ({ deployment }: Access, { key }: ControllerFacts): boolean
   isOperatorMode(deployment) && key !== null && key !== 'older' && key.mayReplace;
 
 /** The findings if the controller's file does not hold the key that remains. */
-function lossFindings({ deployment }: Access, id: string, facts: ControllerFacts): readonly Finding[] {
-  const rotate = `quorate auth rotate controller ${id}`;
+function lossFindings(access: Access, id: string, facts: ControllerFacts): readonly Finding[] {
+  const { deployment } = access;
+  const rotate = (flag: string): string =>
+    `\`quorate auth rotate controller ${id} ${flag}${flagsOf(access).dirAndNats}\``;
   const remedy =
     known(deployment, 'controller', id).previousKey === null
-      ? `Use \`${rotate} --keep-old\`, copy the new file to its host, and then use --drop-old.`
-      : `Copy the new file to its host, and then run \`${rotate} --drop-old\`.`;
+      ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`
+      : `Copy the new file to its host, and then run ${rotate('--drop-old')}.`;
   const isCutOffForGood = !isOperatorMode(deployment) && facts.key !== null;
   const findings = [
     ...keyLossFindings({ ...facts, id, remedy }),
@@ -234,7 +236,7 @@ function report(out: Output, access: Access, given: Given, applied: Applied): Ex
   out.print(
     [
       ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
-      ...(keepOld ? [`  then: ${adviceFor(access, `quorate auth rotate ${who} --drop-old`)}`] : []),
+      ...(keepOld ? [`  then: quorate auth rotate ${who} --drop-old${flagsOf(access).dirAndNats}`] : []),
     ].join('\n'),
   );
   return code;

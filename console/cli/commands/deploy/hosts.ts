@@ -7,6 +7,7 @@ import type { WorkflowParameters } from '../../../../messaging/schemas/operation
 import { accessTo, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
 import { serversIn, testedSentence } from '../../../auth/effect.js';
+import { folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
 import { revokeKeys } from '../../../auth/keys.js';
 import type { AuthStore } from '../../../auth/store.js';
@@ -16,7 +17,7 @@ import { onOff, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
 import { done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
-import { defineFolderCommand } from '../auth/folder-flags.js';
+import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget, usageError } from '../command.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings, runOperation } from '../operations/operation-flow.js';
@@ -102,7 +103,7 @@ export const deployAddCommand = defineFolderCommand({
       await adoptPlan(store, plan, Date.now());
       if ((await writeBundle(store, plan, host, Date.now())) === null)
         throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
-          remedy: `Run \`quorate deploy remove ${host.id}\`, and add the host again.`,
+          remedy: `Run \`quorate deploy remove ${host.id}${folderFlags(store).dir}\`, and add the host again.`,
         });
     }
     const what = `the bundle of ${host.id}${host.replaces === undefined ? '' : `, which replaces ${host.replaces}`}`;
@@ -134,7 +135,7 @@ async function refuseBeforeWaiting(context: CommandContext, given: Given, store:
   const members = await memberIds(context, given);
   if (host.replaces !== undefined && !members.includes(host.replaces) && !members.includes(host.id))
     throw new QuorateError('not-a-member', `${host.replaces} is not a member of the cluster`, {
-      remedy: `Run \`quorate deploy remove ${host.replaces}\`, and add the new host without --replaces.`,
+      remedy: `Run \`quorate deploy remove ${host.replaces}${folderFlags(store).dir}\`, and add the new host without --replaces.`,
     });
 }
 
@@ -180,7 +181,7 @@ async function join(
   }
   if ((await memberIds(context, given)).includes(host.replaces))
     throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} still is one too`, {
-      remedy: `Run \`quorate deploy remove ${host.replaces}\`.`,
+      remedy: `Run \`quorate deploy remove ${host.replaces}${folderFlags(store).dir}\`.`,
     });
   return retire(context, given, store, host.replaces);
 }
@@ -226,7 +227,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
       'operation-failed',
       `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,
       {
-        remedy: `When all NATS servers run, repeat the revocation: \`quorate auth revoke controller ${id}\`.`,
+        remedy: `When all NATS servers run, repeat the revocation: \`quorate auth revoke controller ${id}${folderFlags({ directory: store.directory, servers: detour }).dirAndNats}\`.`,
       },
     );
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));

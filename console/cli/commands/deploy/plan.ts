@@ -5,6 +5,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { identityOf, serversOf, wasRevoked } from '../../../auth/deployment.js';
+import { FolderError, folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
 import type { AuthStore } from '../../../auth/store.js';
 import {
@@ -21,7 +22,7 @@ import { plural } from '../../../presentation/format.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';
 import { done, folderSetting, openStore } from '../auth/common.js';
-import { defineFolderCommand, withFolderFlags } from '../auth/folder-flags.js';
+import { defineFolderCommand } from '../auth/folder-command.js';
 import { type CommandContext, defineGroup, usageError } from '../command.js';
 import { admin, installLines, keepContext, refuseForeignContext, refuseUnreachable, shortPath } from './common.js';
 
@@ -180,10 +181,12 @@ function planOf(stored: Plan | null, given: Given): Plan {
   if (stored?.platform !== 'systemd') return firstPlan(checkedHosts(given.hosts));
   const addresses = stayingHosts(stored).map(({ address }) => address);
   if (given.hosts === undefined || isDeepStrictEqual(given.hosts.toSorted(), addresses.toSorted())) return stored;
-  throw new QuorateError('already-exists', `the cluster is planned for ${addresses.join(', ')}`, {
-    remedy:
-      'Change its hosts with `quorate deploy add ADDRESS` and `quorate deploy remove ID`. If no host is installed yet, delete the folder and plan again.',
-  });
+  throw new FolderError(
+    'already-exists',
+    `the cluster is planned for ${addresses.join(', ')}`,
+    ({ dir }) =>
+      `Change its hosts with \`quorate deploy add ADDRESS${dir}\` and \`quorate deploy remove ID${dir}\`. If no host is installed yet, delete the folder and plan again.`,
+  );
 }
 
 function checkedHosts(hosts: readonly string[] | undefined): readonly string[] {
@@ -254,7 +257,7 @@ async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryR
   }
   const lines = hosts.flatMap(({ id, address, bundle }) =>
     bundle === null
-      ? [withFolderFlags(`  # The key of ${id} is revoked: quorate deploy remove ${id}`, store)]
+      ? [`  # The key of ${id} is revoked: quorate deploy remove ${id}${folderFlags(store).dir}`]
       : installLines(address, bundle),
   );
   const servers = serversOf({ hosts: addresses, port: defaultPort });

@@ -6,7 +6,7 @@ import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { listed } from '../../../../messaging/text/words.js';
-import { type Access, accessTo, isDetour } from '../../../auth/access.js';
+import { type Access, accessTo, flagsOf, isDetour } from '../../../auth/access.js';
 import { identityOf, isOperatorMode } from '../../../auth/deployment.js';
 import type { Applied } from '../../../auth/effect.js';
 import { revokeKeys } from '../../../auth/keys.js';
@@ -19,7 +19,7 @@ import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
 import { appliedLines, done, folderSetting, openStore } from '../auth/common.js';
-import { defineFolderCommand } from '../auth/folder-flags.js';
+import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 
@@ -127,7 +127,7 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
       : fail(
           'not-referenced',
           `Policies refer to it: ${listed([...referring.slice(0, 3), ...more])}.`,
-          `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${id}\`.`,
+          `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${id}${access === null ? '' : flagsOf(access).dirAndNats}\`.`,
         ),
     presence?.online === true
       ? warn('not-online', 'It is online.', access === null ? 'Stop it first, or it returns.' : 'It will be cut off.')
@@ -184,7 +184,7 @@ async function retire(
   const outcome = {
     done: `router ${id} is retired`,
     pending: `router ${id} is disabled, and stays in the model until every server has its revocation`,
-    again: `quorate routers retire ${id}`,
+    again: `quorate routers retire ${id}${access === null ? '' : flagsOf(access).dirAndNats}`,
   };
   if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied });
   else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));

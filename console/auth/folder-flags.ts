@@ -1,0 +1,55 @@
+/**
+ * A command that is printed as advice must act on the same deployment as the command that printed it. Without --dir, it would use
+ * ./quorate-auth, which may belong to another cluster.
+ */
+import { resolve } from 'node:path';
+import { type ErrorCode, QuorateError } from '../../messaging/errors.js';
+import { shellWord } from '../../messaging/text/shell-word.js';
+
+export const defaultFolder = 'quorate-auth';
+
+export interface Folder {
+  readonly directory: string;
+  /** The value of --nats, if it replaces the servers of the deployment. */
+  readonly servers?: readonly string[] | undefined;
+}
+
+/** Text to append to a command. Each is empty, or begins with a space. */
+export interface FolderFlags {
+  /** For a command that only reads the folder, or takes its servers from a context. */
+  readonly dir: string;
+  /** For a command of `quorate auth` that connects to NATS. */
+  readonly dirAndNats: string;
+}
+
+export function folderFlags({ directory, servers }: Folder): FolderFlags {
+  const dir = resolve(directory) === resolve(defaultFolder) ? '' : ` --dir ${shellWord(resolve(directory))}`;
+  return { dir, dirAndNats: servers === undefined ? dir : `${dir} --nats ${shellWord(servers.join(','))}` };
+}
+
+/** An error whose remedy names a command that uses the folder. `defineFolderCommand` supplies the flags. */
+export class FolderError extends QuorateError {
+  readonly remedyWith: (flags: FolderFlags) => string;
+
+  constructor(code: ErrorCode, message: string, remedyWith: (flags: FolderFlags) => string, cause?: unknown) {
+    super(code, message, { remedy: remedyWith({ dir: '', dirAndNats: '' }), cause });
+    this.remedyWith = remedyWith;
+  }
+}
+
+/** `what`: such as `router edge-7`. */
+export function notInFolder(what: string): FolderError {
+  return new FolderError(
+    'not-found',
+    `there is no ${what}`,
+    ({ dirAndNats }) => `See \`quorate auth list${dirAndNats}\`.`,
+  );
+}
+
+export function routerHasKey(router: string): FolderError {
+  return new FolderError(
+    'already-exists',
+    `router ${router} has a key already`,
+    ({ dirAndNats }) => `Revoke it first: \`quorate auth revoke router ${router}${dirAndNats}\`.`,
+  );
+}
