@@ -272,12 +272,12 @@ class FileStorage implements DirectoryStorage {
     }
   }
 
-  inspectSnapshot(path: string): Promise<SnapshotFile> {
-    return this.#worker.run({ job: 'inspect-snapshot', path });
+  inspectSnapshot(path: string, name = path): Promise<SnapshotFile> {
+    return this.#worker.run({ job: 'inspect-snapshot', path, name });
   }
 
   beginStaging(meta: StagingMeta): Staging {
-    return openStaging(this.#stagingFolder, meta, (path) => this.inspectSnapshot(path));
+    return openStaging(this.#stagingFolder, meta, (path, name) => this.inspectSnapshot(path, name));
   }
 
   prepareHash(): Promise<PreparedHash> {
@@ -334,7 +334,7 @@ class FileStorage implements DirectoryStorage {
   }
 
   verifySnapshot(path: string): Promise<SnapshotFile> {
-    return this.#worker.run({ job: 'inspect-snapshot', path });
+    return this.#worker.run({ job: 'inspect-snapshot', path, name: path });
   }
 
   async recover(request: RecoverRequest): Promise<Recovered> {
@@ -425,7 +425,7 @@ class FileStorage implements DirectoryStorage {
   // ----------------------------------------------------------------------------------------------------------- restore
 
   beginRestore(meta: StagingMeta): Staging {
-    return openStaging(this.#restoreFolder, meta, (path) => this.inspectSnapshot(path));
+    return openStaging(this.#restoreFolder, meta, (path, name) => this.inspectSnapshot(path, name));
   }
 
   stagedRestore(): ChunkSource | null {

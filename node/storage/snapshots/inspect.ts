@@ -95,18 +95,18 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
 
 /**
  * Reads the whole file and makes every possible check. Throws `snapshot-invalid` with the fault, or `newer-schema`. Takes
- * seconds for a million entities, so a controller runs it in the worker thread.
+ * seconds for a million entities, so a controller runs it in the worker thread. Errors call the file `name`.
  */
-export function inspectSnapshot(path: string): SnapshotFile {
+export function inspectSnapshot(path: string, name = path): SnapshotFile {
   const found = statSync(path, { throwIfNoEntry: false });
-  if (found === undefined) throw invalid(path, 'there is no such file');
-  if (!found.isFile()) throw invalid(path, 'it is not a file');
+  if (found === undefined) throw invalid(name, 'there is no such file');
+  if (!found.isFile()) throw invalid(name, 'it is not a file');
   try {
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
     const database = openReadOnly(path);
     try {
-      return { path, sizeBytes: sizeOf(path), sha256, manifest: verify(database, path) };
+      return { path, sizeBytes: sizeOf(path), sha256, manifest: verify(database, name) };
     } finally {
       database.close();
     }
@@ -115,51 +115,51 @@ export function inspectSnapshot(path: string): SnapshotFile {
       throw error;
     // These errors come from the machine, so the file must not be discarded as damaged.
     if (['too-many-files', 'out-of-memory'].includes(toQuorateError(error).code)) throw error;
-    throw invalid(path, error instanceof Error ? error.message : String(error), error);
+    throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }
 }
 
-function verify(database: Connection, path: string): SnapshotManifest {
+function verify(database: Connection, name: string): SnapshotManifest {
   const version = schemaVersionOf(database);
   if (version === 0 || applicationIdOf(database) !== modelSchema.applicationId)
-    throw invalid(path, 'it is not a snapshot of a controller');
+    throw invalid(name, 'it is not a snapshot of a controller');
   if (version > modelSchema.version) {
     throw new QuorateError(
       'newer-schema',
-      `${path} has schema version ${version}; this version knows up to ${modelSchema.version}.`,
+      `${name} has schema version ${version}; this version knows up to ${modelSchema.version}.`,
     );
   }
   const integrity = database.pragma('integrity_check(1)', { simple: true });
-  if (integrity !== 'ok') throw invalid(path, `its structure is damaged (${String(integrity)})`);
-  const manifest = readManifest(database, path);
+  if (integrity !== 'ok') throw invalid(name, `its structure is damaged (${String(integrity)})`);
+  const manifest = readManifest(database, name);
   if (hashContents(database) !== manifest.contentSha256)
-    throw invalid(path, 'its contents do not match their checksum');
+    throw invalid(name, 'its contents do not match their checksum');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
-    throw invalid(path, 'its position does not match its manifest');
+    throw invalid(name, 'its position does not match its manifest');
   return manifest;
 }
 
 /** Reads only the manifest, which has its own checksum. */
-export function readManifest(database: Connection, path: string): SnapshotManifest {
-  if (!tableNames(database).has('manifest')) throw invalid(path, 'it has no manifest');
+export function readManifest(database: Connection, name: string): SnapshotManifest {
+  if (!tableNames(database).has('manifest')) throw invalid(name, 'it has no manifest');
   const row = database.prepare<[], { body: string; sha256: string }>('SELECT body, sha256 FROM manifest').get();
-  if (row === undefined || sha256OfText(row.body) !== row.sha256) throw invalid(path, 'its manifest is damaged');
+  if (row === undefined || sha256OfText(row.body) !== row.sha256) throw invalid(name, 'its manifest is damaged');
   const format = z.looseObject({ formatVersion: z.int() }).safeParse(JSON.parse(row.body));
   if (format.success && format.data.formatVersion > snapshotFormatVersion) {
     throw new QuorateError(
       'newer-schema',
-      `${path} has format version ${format.data.formatVersion}; this version knows up to ${snapshotFormatVersion}.`,
+      `${name} has format version ${format.data.formatVersion}; this version knows up to ${snapshotFormatVersion}.`,
     );
   }
   const manifest = manifestSchema.safeParse(JSON.parse(row.body));
-  if (!manifest.success) throw invalid(path, 'its manifest is not valid');
+  if (!manifest.success) throw invalid(name, 'its manifest is not valid');
   return manifest.data;
 }
 
-function invalid(path: string, why: string, cause?: unknown): QuorateError {
+function invalid(name: string, why: string, cause?: unknown): QuorateError {
   return new QuorateError(
     'snapshot-invalid',
-    `${path} is not a whole, undamaged snapshot: ${why}.`,
+    `${name} is not a whole, undamaged snapshot: ${why}.`,
     cause === undefined ? {} : { cause },
   );
 }

@@ -13,7 +13,7 @@ export function perform(job: Job): JobResult[Job['job']] {
     case 'write-snapshot':
       return writeSnapshot((path) => copyModel(job.modelPath, path), job.path, job.author);
     case 'inspect-snapshot':
-      return inspectSnapshot(job.path);
+      return inspectSnapshot(job.path, job.name);
     case 'copy-for-mode':
       removeDatabase(job.path);
       copyModel(job.modelPath, job.path);

@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import { emptyFolder, isNoRoom, sizeOf, syncFile, syncFolder } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 
@@ -29,7 +29,7 @@ const metaSchema = z.object({ sizeBytes: z.int().min(1), sha256: z.string() });
 export function openStaging(
   folder: string,
   meta: StagingMeta,
-  inspect: (path: string) => Promise<SnapshotFile>,
+  inspect: (path: string, name: string) => Promise<SnapshotFile>,
 ): Staging {
   mkdirSync(folder, { recursive: true });
   const found = readMeta(folder);
@@ -70,11 +70,11 @@ class FileStaging implements Staging {
   readonly meta: StagingMeta;
   readonly #folder: string;
   readonly #path: string;
-  readonly #inspect: (path: string) => Promise<SnapshotFile>;
+  readonly #inspect: (path: string, name: string) => Promise<SnapshotFile>;
   #file: number | undefined;
   #receivedBytes: number;
 
-  constructor(folder: string, meta: StagingMeta, inspect: (path: string) => Promise<SnapshotFile>) {
+  constructor(folder: string, meta: StagingMeta, inspect: (path: string, name: string) => Promise<SnapshotFile>) {
     this.meta = meta;
     this.#folder = folder;
     this.#path = join(folder, incomingName);
@@ -112,7 +112,8 @@ class FileStaging implements Staging {
     syncFile(this.#path);
     syncFolder(this.#folder);
     try {
-      const file = await this.#inspect(this.#path);
+      // The path means nothing to the sender, and a damaged file is deleted anyway.
+      const file = await this.#inspect(this.#path, 'The received file');
       if (file.sha256 !== this.meta.sha256)
         throw new QuorateError('snapshot-invalid', 'The received snapshot does not match its checksum.');
       const { position, term, configuration } = file.manifest.meta;
@@ -124,17 +125,8 @@ class FileStaging implements Staging {
       };
     } catch (error) {
       this.discard();
-      throw this.#asWhatCame(error);
+      throw error;
     }
-  }
-
-  /** Removes the path from the error, because it means nothing to the sender, and the file is deleted anyway. */
-  #asWhatCame(error: unknown): unknown {
-    if (!(error instanceof QuorateError) || !isErrorCode(error.code) || !error.message.includes(this.#path))
-      return error;
-    const { code, remedy } = error;
-    const message = error.message.replace(this.#path, 'The file that came');
-    return new QuorateError(code, message, { remedy, cause: error });
   }
 
   discard(): void {

@@ -17,7 +17,7 @@ export type Job =
       readonly path: string;
       readonly author: SnapshotAuthor;
     }
-  | { readonly job: 'inspect-snapshot'; readonly path: string }
+  | { readonly job: 'inspect-snapshot'; readonly path: string; readonly name: string }
   | {
       readonly job: 'copy-for-mode';
       readonly modelPath: string;

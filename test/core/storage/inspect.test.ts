@@ -95,6 +95,6 @@ test('a received file that is no snapshot is not called by its temporary name', 
     sha256: createHash('sha256').update(bytes).digest('hex'),
   });
   t.true(staging.writeChunk(0, bytes));
-  await t.throwsAsync(staging.finish(), { code: 'snapshot-invalid', message: /^The file that came is not a whole/ });
+  await t.throwsAsync(staging.finish(), { code: 'snapshot-invalid', message: /^The received file is not a whole/ });
   follower.close();
 });
