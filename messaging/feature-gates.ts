@@ -54,6 +54,10 @@ export const featureGates = {
     since: 6,
     summary: 'The model takes configs and config types, and routers and services refer to configs.',
   },
+  'key-operations': {
+    since: 7,
+    summary: 'The revocation or rotation of the key of a controller runs as an operation.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

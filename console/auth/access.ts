@@ -13,6 +13,8 @@ export interface Access {
   /** As it was when the command began. */
   readonly deployment: Deployment;
   readonly servers: readonly string[];
+  /** Whether the confirmation of a server counts if that server cannot be reached for a test. */
+  readonly acceptsUntested?: boolean;
 }
 
 export type KeyFile = Pick<ConnectionOptions, 'nkeySeedFile' | 'credsFile'>;
@@ -56,14 +58,20 @@ export function keyFileOf(access: Omit<Access, 'servers'>, who: Pick<Identity, '
   return isOperatorMode(access.deployment) ? { credsFile: path } : { nkeySeedFile: path };
 }
 
-export function connectWith(access: Access, options: KeyFile & Partial<ConnectionOptions>): Promise<NatsConnection> {
-  return openConnection({
-    servers: access.servers,
-    name: `quorate ${access.deployment.cluster} ${registrarName}`,
-    tls: { caFile: access.store.authorityFile },
+/** The options of every connection, apart from its servers and its key. */
+export function commonOptions({
+  store,
+  deployment,
+}: Access): Pick<ConnectionOptions, 'name' | 'tls' | 'connectTimeoutMs'> {
+  return {
+    name: `quorate ${deployment.cluster} ${registrarName}`,
+    tls: { caFile: store.authorityFile },
     connectTimeoutMs: connectMaxMs,
-    ...options,
-  });
+  };
+}
+
+export function connectWith(access: Access, options: KeyFile & Partial<ConnectionOptions>): Promise<NatsConnection> {
+  return openConnection({ ...commonOptions(access), servers: access.servers, ...options });
 }
 
 type Asker = Pick<Identity, 'role' | 'name'>;

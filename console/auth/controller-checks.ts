@@ -57,6 +57,17 @@ export function reloadFindings(id: string, serverVersion: string, servers: numbe
   return [fail('server-version', sentence, remedy)];
 }
 
+/** The findings of this machine and of the leader. If both have run a check, the worse finding counts. */
+export function mergeFindings(own: readonly Finding[], ofLeader: readonly Finding[]): readonly Finding[] {
+  const weightOf = ({ outcome }: Finding): number => ['ok', 'warn', 'fail'].indexOf(outcome);
+  const byCheck = new Map<string, Finding>();
+  for (const finding of [...own, ...ofLeader]) {
+    const other = byCheck.get(finding.check);
+    if (other === undefined || weightOf(finding) > weightOf(other)) byCheck.set(finding.check, finding);
+  }
+  return [...byCheck.values()];
+}
+
 function factsOf(statuses: readonly NodeStatus[]): ClusterFacts {
   const now = Math.max(...statuses.map(({ at }) => at));
   return {

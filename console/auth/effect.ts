@@ -4,8 +4,11 @@ import { listed, plural } from '../../messaging/text/words.js';
 export interface ServerEffect {
   /** Its address; for a leaf node, `leaf NAME`. */
   readonly server: string;
-  /** `applied`: a test showed the change. `outdated`: a test showed that it is missing. `away`: no test was possible. */
-  readonly state: 'applied' | 'outdated' | 'away';
+  /**
+   * `applied`: a test showed the change. `outdated`: the change is missing. `untested`: the server says that it has the change, but
+   * cannot be reached for a test. `away`: it does not answer.
+   */
+  readonly state: 'applied' | 'outdated' | 'untested' | 'away';
 }
 
 export interface Reload {
@@ -17,7 +20,10 @@ export interface Reload {
 
 export interface Applied {
   readonly reload: Reload;
-  /** True: every server was tested, and has the change. False: one was handed it in vain. Null: not all could be tested. */
+  /**
+   * True: every server was tested and has the change, apart from untested ones that the operator accepts. False: one was handed it
+   * in vain. Null: not all could be tested.
+   */
   readonly seen: boolean | null;
   readonly servers: readonly ServerEffect[];
 }
@@ -32,9 +38,11 @@ export function testedSentence(applied: Pick<Applied, 'servers'>): string {
   if (all === 0) return '';
   const good = serversIn(applied, 'applied').length;
   const [outdated, away] = [serversIn(applied, 'outdated'), serversIn(applied, 'away')];
+  const untested = serversIn(applied, 'untested');
   return [
     good === all ? `tested on ${plural(all, 'server')}` : `in effect on ${good} of ${plural(all, 'server')}`,
     ...(outdated.length === 0 ? [] : [`not yet on ${listed(outdated)}`]),
+    ...(untested.length === 0 ? [] : [`confirmed by ${listed(untested)}, but not tested there`]),
     ...(away.length === 0 ? [] : [`away: ${listed(away)}`]),
   ].join('; ');
 }

@@ -75,7 +75,7 @@ async function applyChange(access: Access, who: Who, make: (held: Deployment) =>
   const keysIn = ({ identities }: Deployment): readonly string[] =>
     identities.filter(({ role, name }) => role === who.role && name === who.name).flatMap(keysOf);
   const { push, leavesWith } = await operatorMode();
-  const leaves = who.role === 'router' ? leavesWith(access.deployment, who.name).map(({ name }) => name) : [];
+  const leaves = who.role === 'router' ? leavesWith(access.deployment, who.name) : [];
   const change = (held: Deployment) => {
     const deployment = make(held);
     return { deployment, keys: keysIn(held).filter((key) => !keysIn(deployment).includes(key)) };

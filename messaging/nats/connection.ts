@@ -216,8 +216,9 @@ function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<N
 }
 
 function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator'] {
-  const { credsFile, nkeySeedFile, tokenFile, passwordFile, user = '' } = options;
+  const { creds, credsFile, nkeySeedFile, tokenFile, passwordFile, user = '' } = options;
   const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+  if (creds !== undefined) return credsAuthenticator(bytesOf(creds));
   if (credsFile !== undefined) return renewed(() => credsAuthenticator(bytesOf(readCreds(credsFile))));
   if (nkeySeedFile !== undefined) return renewed(() => nkeyAuthenticator(bytesOf(readSeed(nkeySeedFile))));
   if (tokenFile !== undefined) return renewed(() => tokenAuthenticator(readSecret(tokenFile)));

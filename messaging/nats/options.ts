@@ -17,6 +17,8 @@ export interface ConnectionOptions {
   readonly nkeySeedFile?: string;
   /** File made by `nsc`, holding a JWT and a seed. */
   readonly credsFile?: string;
+  /** The text of such a file, for a key that is never stored. */
+  readonly creds?: string;
   readonly tls?: {
     readonly caFile?: string;
     readonly certFile?: string;

@@ -48,7 +48,7 @@ const verbsOfControllers: readonly ApiVerb[] = ['status.get', 'model.hash'];
 
 /**
  * The registrar is `quorate auth`. It records the tokens and revocations of routers in the model, because controllers check
- * routers there too, and asks the controllers before it takes a key from one of them.
+ * routers there too. It takes a key from a controller in an operation, and can start no other workflow.
  */
 const verbsOfRegistrar: readonly ApiVerb[] = [
   'model.get',
@@ -59,6 +59,10 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
   'key.get',
   'key.create',
   'key.switch',
+  'key.try',
+  'key.start',
+  'key.report',
+  'operation.plan',
 ];
 
 const allVerbs = Object.keys(apiVerbs) as readonly ApiVerb[];

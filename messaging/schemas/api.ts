@@ -20,6 +20,8 @@ import {
   modelChangeSchema,
 } from './model.js';
 import {
+  keyParametersSchema,
+  keyReportSchema,
   operationPlanSchema,
   operationViewSchema,
   originSchema,
@@ -540,6 +542,33 @@ export const apiVerbs = {
     since: 6,
     params: z.object({ publicKey: z.string().max(64), jwt: z.string().max(4_096).optional() }),
     result: none,
+  },
+  'key.try': {
+    summary:
+      'Makes a controller test a revocation on each NATS server that it knows, with the creds of a revoked and of a valid key. Servers that accept neither are left out.',
+    to: 'any',
+    changes: true,
+    since: 7,
+    params: z.object({ revoked: z.string().max(4_096), valid: z.string().max(4_096) }),
+    result: z.object({ servers: z.array(z.object({ name: z.string(), refuses: z.boolean() })) }),
+  },
+  'key.start': {
+    summary: 'Like `operation.start`, but only for the workflows that take a key from a controller.',
+    to: 'leader',
+    takesLong: true,
+    changes: true,
+    since: 7,
+    params: keyParametersSchema,
+    result: operationViewSchema,
+  },
+  'key.report': {
+    summary:
+      'Reports the progress of a revocation to the operation that waits for it, and returns its record. The client that started the operation repeats this until the operation ends.',
+    to: 'leader',
+    changes: true,
+    since: 7,
+    params: z.object({ id: z.string(), report: keyReportSchema }),
+    result: operationViewSchema,
   },
   'operation.get': {
     summary: 'Returns the record of an operation.',

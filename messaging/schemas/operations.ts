@@ -10,6 +10,28 @@ export const sha256Schema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-25
 /** Routers that cannot understand the new index type. The cluster refuses them after the operation. */
 const leaveBehind = { leaveBehind: z.array(identifierSchema).max(1_000).default([]) };
 
+/** Workflows that take a key from a controller. The keys are on the operator's machine, so a command there does one step. */
+export const keyParametersSchema = z.discriminatedUnion('workflow', [
+  z.object({ workflow: z.literal('revoke-key'), node: nodeIdSchema }),
+  /** `cutsOff`: the controller does not hold its new key yet when the old one ends. */
+  z.object({ workflow: z.literal('rotate-key'), node: nodeIdSchema, cutsOff: z.boolean().default(false) }),
+]);
+export type KeyParameters = z.infer<typeof keyParametersSchema>;
+
+/** The step that the command does. It must not revoke the key before this step is running. */
+export const revokeStepName = 'revoke-old-key';
+
+export const keyReportSentenceMax = 1_000;
+
+/** The progress of that command. */
+export const keyReportSchema = z.object({
+  /** `refused`: each NATS server was seen to refuse the key. `unconfirmed`: it is revoked, but may still work on some. */
+  state: z.enum(['working', 'refused', 'unconfirmed', 'failed']),
+  /** The result of the tests on the servers, or the reason of the failure. */
+  sentence: z.string().max(keyReportSentenceMax),
+});
+export type KeyReport = z.infer<typeof keyReportSchema>;
+
 export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   z.object({ workflow: z.literal('join'), node: nodeIdSchema, role: z.enum(['voter', 'learner']).default('voter') }),
   z.object({ workflow: z.literal('remove'), node: nodeIdSchema }),
@@ -54,6 +76,7 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
     clusterIds: z.array(z.string().max(64)).max(128).default([]),
     epoch: z.int().min(0).nullable().default(null),
   }),
+  ...keyParametersSchema.options,
 ]);
 export type WorkflowParameters = z.infer<typeof workflowParametersSchema>;
 export type WorkflowName = WorkflowParameters['workflow'];

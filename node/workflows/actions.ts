@@ -7,6 +7,7 @@
  */
 import type {
   IndexType,
+  KeyReport,
   Member,
   ModelComparison,
   NodeStatus,
@@ -57,6 +58,8 @@ export interface Actions extends FactGatherer {
   snapshotProgress(node: string): { readonly sentBytes: number; readonly totalBytes: number } | null;
   /** The last status heard, and its age. */
   status(node: string): { readonly status: NodeStatus; readonly ageMs: number } | undefined;
+  /** The last report that this controller has received from the command that revokes a key, and its age. */
+  keyReport(operationId: string): { readonly report: KeyReport; readonly ageMs: number } | undefined;
 
   /**
    * Tells a blank controller which cluster it is to join, so that it accepts that cluster's Raft messages. Resolves to its

@@ -14,8 +14,10 @@ import { migrate } from './migrate.js';
 import { remove } from './remove.js';
 import { replace } from './replace.js';
 import { restore } from './restore.js';
+import { revokeKey } from './revoke-key.js';
 import { demote, promote } from './roles.js';
 import { rollback } from './rollback.js';
+import { rotateKey } from './rotate-key.js';
 import { transfer } from './transfer.js';
 import { upgrade } from './upgrade.js';
 
@@ -31,6 +33,8 @@ export const workflows: { readonly [Name in WorkflowName]: Workflow<ParametersOf
   rollback,
   upgrade,
   adopt,
+  'revoke-key': revokeKey,
+  'rotate-key': rotateKey,
 };
 
 const known: { readonly [Name in OperationParameters['workflow']]: Workflow } = { ...workflows, ...beginnings };

@@ -12,6 +12,12 @@ export function impactNow(facts: Facts): Impact {
   return impactWith(facts, {});
 }
 
+/** The effect of cutting a controller off. A voter keeps its vote, so the quorum stays the same. */
+export function impactWithout(facts: Facts, node: string): Impact {
+  const voters = votersOf(facts.configuration);
+  return impactOf(voters.length, voters.filter((id) => id !== node && isHealthy(facts, id)).length);
+}
+
 /** The effect of adding a voter, removing one, or both. A new controller counts as healthy if it answered. */
 export function impactWith(
   facts: Facts,

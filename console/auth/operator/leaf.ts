@@ -14,9 +14,9 @@ import { notInFolder } from '../folder-flags.js';
 import { hostAndPort } from '../host.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
-import { leafServerName, pushInbox, updateSubject } from './push.js';
 import { certificateFiles, controlLineBytesMax, indented, listenLine, trustLines, writeFiles } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
+import { leafServerName, pushInbox, updateSubject } from './system.js';
 
 /** The link's JWT must fit into one line of the protocol: see `max_control_line` of the cluster's servers. */
 export const leafRoutersMax = 32;

@@ -18,8 +18,9 @@ import { notInFolder, routerHasKey } from '../folder-flags.js';
 import { allOfKind, type Marked, markRevoked, routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
 import { leavesWith } from './leaf.js';
-import { connectedKeys, push } from './push.js';
+import { push } from './push.js';
 import { signingSeed } from './signing-keys.js';
+import { connectedKeys } from './system.js';
 
 /**
  * Creates a token, and records it in the router's entity, where it replaces an earlier one.
@@ -67,7 +68,7 @@ export async function revokeRouter(access: Access, router: string, now: number):
     return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
   });
   if (marked === null) throw notInFolder(`router ${router}`);
-  const leaves = leavesWith(deployment, router).map(({ name }) => name);
+  const leaves = leavesWith(deployment, router);
   const revoke = (signed: readonly string[]): Promise<Applied> =>
     push(access, { leaves, change: (held) => withoutRouter(held, router, signed, now) }, now);
   const applied = await revoke(marked instanceof QuorateError ? [] : keysOfRouter(marked.entity));
@@ -113,7 +114,7 @@ export async function synchronise(access: Access, now: number): Promise<Synchron
   const found = await withControllers(access, (client) => allOfKind(client, 'router'));
   const routers = found instanceof QuorateError ? [] : found.filter((each) => replacedKeysOf(each).length > 0);
   const keys = ofRouters(access.deployment, routers.flatMap(replacedKeysOf));
-  const leaves = (access.deployment.leaves ?? []).map(({ name }) => name);
+  const leaves = access.deployment.leaves ?? [];
   const applied = await push(
     access,
     { leaves, renewsScopes: true, change: (deployment) => ({ deployment, keys }) },

@@ -39,7 +39,7 @@ export function findingLines(out: Output, findings: readonly Finding[]): readonl
 const describing: ReadonlySet<string> = new Set(['file-whole', 'what-is-lost', 'what-routers-lose']);
 
 /** Warnings and failures in full. Checks that passed need no attention, so they take one line unless `verbose` is set. */
-function checkLines(out: Output, findings: readonly Finding[], verbose: boolean): readonly string[] {
+export function checkLines(out: Output, findings: readonly Finding[], verbose: boolean): readonly string[] {
   const others = findings.filter(({ outcome, check }) => outcome !== 'ok' || describing.has(check));
   const passed = findings.length - others.length;
   if (verbose || passed === 0) return findingLines(out, findings);

@@ -27,6 +27,7 @@ import { inWords } from '../../workflows/index.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
 import type { Context } from '../context/index.js';
 import { OwnKey } from '../enrolment/own-key.js';
+import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
 import type { Reading } from '../limits/answers.js';
@@ -124,6 +125,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   }
 
   const ownKey = new OwnKey(context, parts.replica);
+  const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
   const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
   const hashes = new ModelHashes(context, { replica });
@@ -261,6 +263,9 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'key.get': () => ownKey.describe(),
     'key.create': () => ownKey.create(),
     'key.switch': (params) => ownKey.switchTo(params),
+    'key.try': (keys) => serverTrials.run(keys),
+    'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
+    'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 
     'cluster.bootstrap': () => {
       parts.founding.overruleSigns();

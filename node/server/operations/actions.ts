@@ -41,7 +41,7 @@ const probeAgainMs = 250;
 /** Time between two looks whether all members have answered a new leader. */
 const firstAnswerMs = 20;
 
-export function createActions(sources: WorkflowSources): Actions {
+export function createActions(sources: WorkflowSources, keyReport: Actions['keyReport']): Actions {
   const { replica, storage, board, transport, clock, nodeId } = sources;
 
   const restores = createRestoreActions(sources, { propose: (command) => propose(replica, command) });
@@ -185,6 +185,7 @@ export function createActions(sources: WorkflowSources): Actions {
 
   return {
     gather,
+    keyReport,
     ...restores.actions,
     ...modes.actions,
     adoptRouters: (given) => adoptRouters(sources, given),

@@ -1,9 +1,10 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import type { Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import type { KeyReport, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
+import { isUnderWay } from '../../model/index.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
 import type { Context } from '../context/index.js';
@@ -20,11 +21,17 @@ export class OperationService {
   /** The last one that was told. */
   #refusal = { message: '', atMs: 0 };
   #cancelResume: (() => void) | undefined;
+  /** The last report of the command that revokes a key. It is not replicated, because the command repeats it. */
+  #keyReport: { readonly id: string; readonly report: KeyReport; readonly atMs: number } | undefined;
 
   constructor(context: Context, parts: OperationParts) {
     this.#context = context;
     this.#parts = parts;
-    this.#engine = new OperationEngine(createActions({ ...context, ...parts }), context.nodeId);
+    const actions = createActions({ ...context, ...parts }, (id) => {
+      const held = this.#keyReport;
+      return held?.id === id ? { report: held.report, ageMs: context.clock.monotonicMs() - held.atMs } : undefined;
+    });
+    this.#engine = new OperationEngine(actions, context.nodeId);
   }
 
   /** Id of the operation that runs here. */
@@ -76,6 +83,17 @@ export class OperationService {
   async resume(id: string, { requestId, from, origin }: RequestContext): Promise<Operation> {
     await readBarrier(this.#parts.replica);
     return this.#engine.letGoOn(id, { requestId, requestedBy: from, origin });
+  }
+
+  /** Resolves to the present record. @throws QuorateError `not-found` unless the sender has started this operation. */
+  async reportKey(id: string, report: KeyReport, { from }: RequestContext): Promise<Operation> {
+    const { storage, clock } = this.#context;
+    await readBarrier(this.#parts.replica);
+    if (this.#parts.replica.leadership().role !== 'leader') throw new QuorateError('not-leader');
+    const operation = storage.model.record('operation', id)?.operation;
+    if (operation?.requestedBy !== from) throw new QuorateError('not-found', `${from} has started no operation ${id}`);
+    if (isUnderWay(operation)) this.#keyReport = { id, report, atMs: clock.monotonicMs() };
+    return operation;
   }
 
   /** A new leader resumes the operation that the previous leader left. */

@@ -7,6 +7,7 @@ import { type Configuration, membersOf } from '../../../node/raft/index.js';
 import { stepsOf } from '../../../node/workflows/engine/record.js';
 import { attemptOf, workflows } from '../../../node/workflows/index.js';
 import { backupName } from '../../../node/workflows/steps/waits.js';
+import { startKeyCommand } from './key-command.js';
 import { World } from './world.js';
 
 const olga = { requestedBy: 'olga', origin: 'olga@ops1' };
@@ -21,6 +22,7 @@ function worldFor(parameters: WorkflowParameters): World {
     world.store.putRecord('gate', gate, { version: 1, index: 1, at: 0 });
   if (parameters.workflow === 'promote') world.addLearner('x');
   if (parameters.workflow === 'upgrade') world.installLater('c', '0.2.0');
+  if (parameters.workflow === 'revoke-key') startKeyCommand(world, parameters.node);
   return world;
 }
 
@@ -33,6 +35,7 @@ const scenarios: readonly WorkflowParameters[] = [
   { workflow: 'transfer', to: 'c' },
   { workflow: 'restore', sha256: '0'.repeat(64), sizeBytes: 1_000, name: 'good.snapshot' },
   { workflow: 'upgrade', node: 'c', from: null },
+  { workflow: 'revoke-key', node: 'a' },
 ];
 
 function asBefore(t: ExecutionContext, world: World, before: Configuration, what: string): void {

@@ -608,7 +608,23 @@ const adoptionCases: typeof cases = {
   ],
 };
 
-export const all = { ...cases, ...modeCases, ...adoptionCases };
+const revokeKey: WorkflowParameters = { workflow: 'revoke-key', node: 'c' };
+
+const keyCases: typeof cases = {
+  'key-operations-understood': [
+    ['ok', revokeKey, { gates: [{ gate: 'key-operations', version: 7, index: 1, at: 1 }] }, /all members support/],
+    ['fail', revokeKey, { gates: [] }, /key-operations is not enabled yet/],
+  ],
+  'quorum-remains': [
+    ['ok', revokeKey, {}, /without c, 2 of 3 voters are healthy, 2 are needed/],
+    ['ok', { workflow: 'revoke-key', node: 'x' }, bAway, /x has no vote/],
+    ['ok', { workflow: 'rotate-key', node: 'c', cutsOff: false }, bAway, /c stays connected/],
+    ['fail', revokeKey, bAway, /without c, 1 of 3 voters is healthy/],
+    ['fail', { workflow: 'rotate-key', node: 'c', cutsOff: true }, bAway, /without c, 1 of 3/],
+  ],
+};
+
+export const all = { ...cases, ...modeCases, ...adoptionCases, ...keyCases };
 
 export const checks = new Map(
   Object.values(workflows).flatMap((workflow) => workflow.checks.map((check) => [check.name, check] as const)),
@@ -627,6 +643,9 @@ function whole(parameters: WorkflowParameters): Facts {
       return { ...facts, ...mode({ standalone: false }), ...gated('rollback') };
     case 'adopt':
       return { ...facts, ...holding('old', 5), ...gated('router-adoption') };
+    case 'revoke-key':
+    case 'rotate-key':
+      return { ...facts, ...gated('key-operations') };
     case 'join':
     case 'remove':
     case 'replace':

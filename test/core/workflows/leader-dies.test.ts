@@ -5,6 +5,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
+import { startKeyCommand } from './key-command.js';
 import { type Kill, World } from './world.js';
 
 interface Scenario {
@@ -108,6 +109,18 @@ const scenarios: readonly Scenario[] = [
     parameters: { workflow: 'upgrade', node: 'c', from: null },
     spoil: (world) => world.installLater('c', '0.2.0'),
   },
+  {
+    title: 'revocation of the key of the leader of five',
+    voters: five,
+    parameters: { workflow: 'revoke-key', node: 'a' },
+    spoil: (world) => void startKeyCommand(world, 'a'),
+  },
+  {
+    title: 'rotation of the key of a follower of five',
+    voters: five,
+    parameters: { workflow: 'rotate-key', node: 'c', cutsOff: false },
+    spoil: (world) => void startKeyCommand(world, null),
+  },
   // The target of the transfer may be the member that dies.
   { title: 'transfer', parameters: { workflow: 'transfer', to: 'c' }, mayEndEarly: true },
 ];
@@ -154,6 +167,9 @@ function checkWhole(t: ExecutionContext, world: World, ended: Operation, what: s
       break;
     case 'upgrade':
       if (done) t.true(world.controller(parameters.node).incarnation > 1, `${what}: not before it was started again`);
+      break;
+    case 'revoke-key':
+      t.is(world.controller(parameters.node).alive, !done, `${what}: cut off if and only if it succeeded`);
       break;
     case 'transfer':
       if (done) t.true(world.term > 1, `${what}: a newer term`);

@@ -133,6 +133,8 @@ export class World {
   modeChanges = 0;
   /** The facts before a change of mode. */
   mode: Pick<Facts, 'mode' | 'routers'> = { routers: [] };
+  /** The report of the command that revokes a key. By default, there is no such command. */
+  keyReport: Actions['keyReport'] = () => undefined;
   /** Backups that were written, as `name on controller`. */
   readonly backups: string[] = [];
 
@@ -169,6 +171,14 @@ export class World {
     this.clock.at(this.clock.now() + 3_000, () => {
       Object.assign(controller, { alive: true, version, incarnation: controller.incarnation + 1 });
     });
+  }
+
+  /** The controller loses its connection for good. If it leads, an election follows. */
+  disconnect(id: string): void {
+    this.controller(id).alive = false;
+    if (this.leader !== id) return;
+    this.loseLeadership('lost');
+    this.clock.at(this.clock.now() + electionMs, () => this.elect());
   }
 
   /** Turns the controller into a build that supports these protocol versions and workflows. */
@@ -562,6 +572,7 @@ export class World {
       operationRecords: () => this.store.records('operation').map(({ value }) => value),
       putOperation: ({ revision, operation }) =>
         this.counted(self, `record ${operation.state}`, () => this.put(self, revision, operation)),
+      keyReport: (id) => this.keyReport(id),
       protocol: () => this.controller(self).protocol,
       tellUnknown: (operation) => {
         if (operation === null) this.unknownToldBy.delete(self);

@@ -2,7 +2,7 @@
  * The kill points: every step and every verification of every workflow, with each victim. Made from the workflows' own data,
  * so that a new step is killed at by itself, and a new workflow does not compile without a scenario.
  */
-import type { WorkflowName } from '../../../messaging/index.js';
+import type { KeyParameters, WorkflowName } from '../../../messaging/index.js';
 import { recoverSteps } from '../../../node/storage/index.js';
 import { workflows } from '../../../node/workflows/index.js';
 
@@ -12,15 +12,18 @@ import { workflows } from '../../../node/workflows/index.js';
  */
 export type Victim = 'leader' | 'target' | 'target for good' | 'terminal';
 
+/** Workflows for keys need NATS in operator mode. Their kills are in test/system/security/key-operations.test.ts. */
+export type KilledWorkflow = Exclude<WorkflowName, KeyParameters['workflow']>;
+
 export interface Cell {
-  readonly workflow: WorkflowName | 'recover';
+  readonly workflow: KilledWorkflow | 'recover';
   /** Name of the step or verification. */
   readonly at: string;
   readonly victim: Victim;
 }
 
 /** Workflows that need the same kind of cluster are neighbours, so that each cluster is started once. */
-const victims: Readonly<Record<WorkflowName | 'recover', readonly Victim[]>> = {
+const victims: Readonly<Record<Cell['workflow'], readonly Victim[]>> = {
   join: ['leader', 'target', 'target for good', 'terminal'],
   remove: ['leader', 'target', 'target for good', 'terminal'],
   replace: ['leader', 'target', 'target for good', 'terminal'],

@@ -1,10 +1,11 @@
 /** How each workflow is asked for on the command line, whom it is about, and what is whole afterwards. */
 import { isDeepStrictEqual } from 'node:util';
-import type { OperationView, WorkflowName } from '../../../messaging/index.js';
+import type { OperationView } from '../../../messaging/index.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
 import type { Launch } from '../../support/cluster.js';
 import { hasAlarm, startForeignRouter } from '../../support/foreign-router.js';
 import { eventually } from '../../support/wait.js';
+import type { KilledWorkflow } from './cells.js';
 import { patienceMs, type World } from './world.js';
 
 export interface Scenario {
@@ -262,7 +263,7 @@ const adopt: Scenario['prepare'] = async (world) => {
   };
 };
 
-export const scenarios: Readonly<Record<WorkflowName, Scenario>> = {
+export const scenarios: Readonly<Record<KilledWorkflow, Scenario>> = {
   join: { world: 'cluster', prepare: join },
   remove: { world: 'cluster', prepare: remove },
   replace: { world: 'cluster', prepare: replace },

@@ -13,8 +13,9 @@ const dayMs = 86_400_000;
 const given = process.env['QUORATE_KILL_ROTATION'];
 
 test('every step and verification of every workflow has its kills', (t) => {
-  for (const [name, { steps, verifications }] of Object.entries(workflows)) {
-    const cells = cellsOf(name as keyof typeof workflows);
+  for (const name of cellNames.filter((each) => each !== 'recover')) {
+    const { steps, verifications } = workflows[name];
+    const cells = cellsOf(name);
     for (const one of [...steps, ...verifications])
       t.true(cells.filter(({ at }) => at === one.name).length >= 2, `${name} / ${one.name}`);
   }

@@ -279,7 +279,7 @@ const appliedFields = {
   /** Whether test connections confirmed the change on every server. Null if some servers could not be tested from this machine. */
   seen: z.boolean().nullable(),
   /** The result of the test on each server. */
-  servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'away']) })),
+  servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'untested', 'away']) })),
 };
 const accessSchema = z.enum(['admin', 'read-only']);
 
@@ -338,6 +338,8 @@ export const authRevokeSchema = z.object({
   ...appliedFields,
   /** For a router, the result of disabling it in the model. */
   model: z.string().nullable(),
+  /** For a controller, the id of the operation. Null if there was none. */
+  operation: z.string().nullable(),
 });
 export const authRotateSchema = z.object({
   role: roleSchema,
@@ -347,6 +349,8 @@ export const authRotateSchema = z.object({
   seedFile: z.string(),
   /** Whether the previous key is still accepted. */
   oldKeyIsGood: z.boolean(),
+  /** For a controller, the id of the operation. Null if there was none. */
+  operation: z.string().nullable(),
   ...appliedFields,
 });
 export const authListSchema = z.object({

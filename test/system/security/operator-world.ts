@@ -30,15 +30,15 @@ async function startWorld() {
     mkdirSync(path.dirname(credsOf(id)));
     copyFileSync(store.credsFile({ role: 'controller', name: id }), credsOf(id));
   }
+  const startController = (id: string, ...flags: readonly string[]) =>
+    startQuorate([
+      ...['node', '--id', id, '--data-dir', path.join(hostsFolder, id, 'data'), '--creds-file', credsOf(id), ...common],
+      ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
+      ...steadyLeader,
+      ...flags,
+    ]);
   const controllers = await Promise.all(
-    ids.map((id) =>
-      startQuorate([
-        ...['node', '--id', id, '--data-dir', temporaryDirectory(id), '--creds-file', credsOf(id), ...common],
-        ...['--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')],
-        ...steadyLeader,
-        ...(id === 'ctrl1' ? ['--bootstrap'] : []),
-      ]),
-    ),
+    ids.map((id) => (id === 'ctrl1' ? startController(id, '--bootstrap') : startController(id))),
   );
   const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
   const alice = (...args: readonly string[]) =>
@@ -68,7 +68,7 @@ async function startWorld() {
     return refusals;
   };
   for (const id of ids.slice(1)) await changeMembers('join', id);
-  return { ...servers, auth, alice, changeMembers, client, connect, controllers, credsOf };
+  return { ...servers, auth, alice, changeMembers, client, connect, controllers, startController, credsOf };
 }
 let started: ReturnType<typeof startWorld> | undefined;
 export const world = () => (started ??= startWorld());

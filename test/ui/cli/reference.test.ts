@@ -29,6 +29,8 @@ const commandOf: Readonly<Record<WorkflowName, string>> = {
   rollback: 'migrate',
   upgrade: 'upgrade',
   adopt: 'routers adopt',
+  'revoke-key': 'auth revoke',
+  'rotate-key': 'auth rotate',
 };
 
 test('every workflow can be tried, scripted and left alone; what cannot be taken back is named twice', (t) => {
@@ -36,7 +38,9 @@ test('every workflow can be tried, scripted and left alone; what cannot be taken
     const command = commands.find(({ path }) => path.join(' ') === words);
     if (command === undefined) throw new Error(`there is no command ${words}`);
     const flags = Object.values(command.settings).map(({ flag }) => flag);
-    for (const flag of ['dry-run', 'yes', 'detach']) t.true(flags.includes(flag), `${words} --${flag}`);
+    for (const flag of ['dry-run', 'yes']) t.true(flags.includes(flag), `${words} --${flag}`);
+    // A command that holds the keys does one of the steps itself.
+    t.is(flags.includes('detach'), command.path[0] !== 'auth', `${words} --detach`);
     if (isDangerous(workflow as WorkflowName)) t.true(flags.includes('i-understand'), `${words} --i-understand`);
   }
 });

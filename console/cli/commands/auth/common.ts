@@ -12,11 +12,11 @@ import {
   serversOf,
 } from '../../../auth/deployment.js';
 import { type Applied, serversIn, testedSentence } from '../../../auth/effect.js';
-import { defaultFolder, FolderError } from '../../../auth/folder-flags.js';
+import { defaultFolder, type Folder, FolderError } from '../../../auth/folder-flags.js';
 import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
 import { AuthStore } from '../../../auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
-import { choice, path, text } from '../../config/setting.js';
+import { choice, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 
@@ -38,6 +38,15 @@ export const reachSetting = setting({
   defaultText: 'the hosts of the deployment',
   // Not `.optional()`: it would apply the default when the flag is absent.
   schema: z.union([z.undefined(), connectionSettings.nats.schema]),
+});
+
+export const acceptUntestedSetting = setting({
+  flag: 'accept-untested',
+  env: 'QUORATE_AUTH_ACCEPT_UNTESTED',
+  key: 'auth.acceptUntested',
+  group: 'Options',
+  describe: 'Rely on the confirmation of a server or leaf node that cannot be reached for a test',
+  schema: onOff,
 });
 
 export const roleArgument = argument({
@@ -62,8 +71,8 @@ export function checkName(role: ManagedRole, name: string): void {
     throw usageError(`NAME: "${name}" ${checked.error.issues[0]?.message ?? 'is not valid'}`, 'Choose another name.');
 }
 
-export function accessOf(given: { directory: string; servers: readonly string[] | undefined }): Access {
-  return accessTo(openStore(given.directory), given.servers);
+export function accessOf(given: Folder & { readonly acceptsUntested?: boolean }): Access {
+  return { ...accessTo(openStore(given.directory), given.servers), acceptsUntested: given.acceptsUntested };
 }
 
 /** In operator mode, revoking the key of a controller does not end all access of its host. */
@@ -85,16 +94,19 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
   if (applied.seen === true) return [done(out, outcome.done), how];
   if (!isOperatorMode(access.deployment)) return [pending(out, outcome.pending), how];
+  const again = outcome.again ?? `quorate auth push${flagsOf(access).dirAndNats}`;
+  if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
+    return [
+      pending(out, outcome.pending),
+      how,
+      '  Repeat this on a machine that reaches them, or rely on their confirmation:',
+      `  ${again} --accept-untested`,
+    ];
   const isLeafAway = serversIn(applied, 'away').some((server) => server.startsWith('leaf '));
   const when = applied.reload.done
     ? `A server that returns takes the change from the others within seconds${isLeafAway ? ', but a leaf node only from a push' : ''}.`
     : 'The change is saved in the folder; --nats names other addresses.';
-  return [
-    pending(out, outcome.pending),
-    how,
-    `  ${when}`,
-    `  Then: ${outcome.again ?? `quorate auth push${flagsOf(access).dirAndNats}`}`,
-  ];
+  return [pending(out, outcome.pending), how, `  ${when}`, `  Then: ${again}`];
 }
 
 /** With static keys, a change that waits to be copied is the normal case, and no failure. */

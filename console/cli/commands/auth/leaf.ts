@@ -13,7 +13,15 @@ import { setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
-import { accessOf, appliedLines, done, exitCodeOf, folderSetting, reachSetting } from './common.js';
+import {
+  acceptUntestedSetting,
+  accessOf,
+  appliedLines,
+  done,
+  exitCodeOf,
+  folderSetting,
+  reachSetting,
+} from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 const defaultFolder = '/etc/quorate/leaf';
@@ -36,6 +44,7 @@ export const authLeafCommand = defineFolderCommand({
   settings: {
     directory: folderSetting,
     servers: reachSetting,
+    acceptsUntested: acceptUntestedSetting,
     host: setting({
       flag: 'host',
       placeholder: 'HOST',

@@ -1,11 +1,8 @@
 /** `quorate auth revoke` and `quorate auth push`: take keys away, and bring the NATS servers up to date. */
 import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { plural } from '../../../../messaging/text/words.js';
 import { type Access, flagsOf } from '../../../auth/access.js';
-import { keyLossFindings } from '../../../auth/controller-checks.js';
-import { askControllers } from '../../../auth/controllers.js';
 import {
   type Deployment,
   isOperatorMode,
@@ -21,6 +18,7 @@ import { choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode } from '../command.js';
 import {
+  acceptUntestedSetting,
   accessOf,
   appliedLines,
   exitCodeOf,
@@ -32,7 +30,14 @@ import {
   remainingAccess,
 } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
-import { keyCheckSettings, passChecks, showDryRun } from './key-checks.js';
+import {
+  keyWorkflowSettings,
+  operationLines,
+  planRevocation,
+  type Recorded,
+  showDryRun,
+  takeKey,
+} from './key-workflow.js';
 
 const revocable = [...managedRoles, 'leaf'] as const;
 
@@ -40,7 +45,7 @@ export const authRevokeCommand = defineFolderCommand({
   path: ['auth', 'revoke'],
   summary: 'Stop a controller, router, operator or leaf node from connecting',
   description:
-    'The NATS servers close its connections at once, and each is tested; those that are away are named. In operator mode the exit code is then 1, and the command can be repeated. A router is also disabled in the model, so that all controllers refuse it, count what it still sends, and show it. For a controller, checks come first, and fail if the cluster would lose its quorum: remove it with `quorate members remove ID` before.',
+    'The NATS servers close its connections at once, and each is tested; those that are away are named. In operator mode the exit code is then 1, and the command can be repeated. A router is also disabled in the model, so that all controllers refuse it, count what it still sends, and show it. For a controller, this is an operation whose checks fail if the cluster would lose its quorum: remove it with `quorate members remove ID` before.',
   args: {
     role: argument({
       placeholder: 'ROLE',
@@ -51,7 +56,12 @@ export const authRevokeCommand = defineFolderCommand({
     }),
     name: nameArgument,
   },
-  settings: { directory: folderSetting, servers: reachSetting, ...keyCheckSettings },
+  settings: {
+    directory: folderSetting,
+    servers: reachSetting,
+    acceptsUntested: acceptUntestedSetting,
+    ...keyWorkflowSettings,
+  },
   examples: [
     { comment: 'A router that was stolen', line: 'quorate auth revoke router edge-7' },
     { comment: 'An operator who has left', line: 'quorate auth revoke operator bob' },
@@ -60,26 +70,23 @@ export const authRevokeCommand = defineFolderCommand({
   async run(context, given) {
     const { role, name } = given;
     const access = accessOf(given);
-    const findings = await context.out.during('Running the checks', findingsOf(access, role, name));
-    const checks = { title: `Revoke ${role} ${name}`, name, findings };
-    if (given.dryRun) return showDryRun(context, access, checks);
-    await passChecks(context, access, given, checks);
-    const now = Date.now();
-    const revoking = role === 'leaf' ? revokeLeaf(access, name, now) : revokeKeys(access, { role, name }, now);
-    return report(context.out, access, { role, name }, await context.out.during('Revoking', revoking));
+    const { out } = context;
+    await refuseUnknown(access, role, name);
+    const revoke = (): Promise<Revoked> =>
+      role === 'leaf' ? revokeLeaf(access, name, Date.now()) : revokeKeys(access, { role, name }, Date.now());
+    const plan = role === 'controller' ? await planRevocation(context, access, name) : null;
+    if (given.dryRun) return showDryRun(out, access, given, plan ?? `Revoke ${role} ${name}`);
+    if (plan !== null) return report(out, access, given, await takeKey(context, access, given, plan, revoke));
+    return report(out, access, given, { ...(await out.during('Revoking', revoke())), operation: null });
   },
 });
 
 /** @throws QuorateError `not-found` */
-async function findingsOf(access: Access, role: (typeof revocable)[number], id: string): Promise<readonly Finding[]> {
-  const { deployment } = access;
+async function refuseUnknown({ deployment }: Access, role: (typeof revocable)[number], name: string): Promise<void> {
   // In operator mode, routers are known to the model, and a revocation can be repeated.
-  if (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name: id }))) return [];
-  if (role === 'leaf') (await operatorMode()).knownLeaf(deployment, id);
-  else known(deployment, role, id);
-  if (role !== 'controller') return [];
-  const remedy = `Remove it first: \`quorate members remove ${id}\`.`;
-  return keyLossFindings({ ...(await askControllers(access, id)), id, remedy });
+  if (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name }))) return;
+  if (role === 'leaf') (await operatorMode()).knownLeaf(deployment, name);
+  else known(deployment, role, name);
 }
 
 async function revokeLeaf(access: Access, name: string, now: number): Promise<Revoked> {
@@ -99,7 +106,7 @@ function report(
   out: Output,
   access: Access,
   { role, name }: { role: string; name: string },
-  revoked: Revoked,
+  revoked: Recorded<Revoked>,
 ): ExitCode {
   const { marked, ...applied } = revoked;
   const isUntold = marked instanceof QuorateError;
@@ -125,6 +132,7 @@ function report(
   const lines = [
     isIncomplete ? pending(out, `router ${name} may still have a valid key, which only the controllers know`) : first,
     ...rest,
+    ...operationLines(revoked),
     ...(marked === null || isUntold ? [] : ['  the controllers refuse it too']),
     ...(isUntold
       ? [`  ${pending(out, `the controllers could not be notified: ${marked.message}`)}`, `    ${repair}`]
@@ -140,7 +148,12 @@ export const authPushCommand = defineFolderCommand({
   summary: 'Bring the NATS servers up to date with the folder, and test each',
   description:
     'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was away, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
-  settings: { directory: folderSetting, servers: reachSetting, yes: yesSetting },
+  settings: {
+    directory: folderSetting,
+    servers: reachSetting,
+    acceptsUntested: acceptUntestedSetting,
+    yes: yesSetting,
+  },
   examples: [{ comment: 'After routers have rotated their keys, or a leaf node was away', line: 'quorate auth push' }],
   async run({ out }, given) {
     const access = accessOf(given);

@@ -6,7 +6,7 @@ import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { accessTo, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
-import { serversIn, testedSentence } from '../../../auth/effect.js';
+import { testedSentence } from '../../../auth/effect.js';
 import { folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
 import { revokeKeys } from '../../../auth/keys.js';
@@ -18,6 +18,7 @@ import { confirm } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
 import { done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
+import { planRevocation, takeKey } from '../auth/key-workflow.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget, usageError } from '../command.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings, runOperation } from '../operations/operation-flow.js';
@@ -215,14 +216,18 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   const { out } = context;
   const { adoptHosts, adoptPlan } = await bundles();
   const detour = detourOf(given, store);
-  // The revocation must not wait for the NATS server of this host.
-  await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
-  const revoking = revokeKeys(accessTo(store, detour), { role: 'controller', name: id }, Date.now());
-  const revoked = await out.during(`Revoking the key of ${id}`, revoking);
+  const access = accessTo(store, detour);
+  // The operator has confirmed the removal, which is no permission to override a check of the revocation.
+  const confirmed = { ...given, yes: true, understood: undefined };
+  const revoked = await takeKey(context, access, confirmed, await planRevocation(context, access, id), async () => {
+    // The revocation must not wait for the NATS server of this host.
+    await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
+    return revokeKeys(accessTo(store, detour), { role: 'controller', name: id }, Date.now());
+  });
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
   await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
-  if (serversIn(revoked, 'applied').length < revoked.servers.length || revoked.servers.length === 0)
+  if (revoked.seen !== true)
     throw new QuorateError(
       'operation-failed',
       `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,

@@ -18,7 +18,7 @@ import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
-import { appliedLines, done, folderSetting, openStore } from '../auth/common.js';
+import { acceptUntestedSetting, appliedLines, done, folderSetting, openStore } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { withSession } from '../session.js';
@@ -41,6 +41,7 @@ export const routersRetireCommand = defineFolderCommand({
         'Revoke nothing, because `quorate auth` does not manage the keys; a router that still runs then returns',
       schema: onOff,
     }),
+    acceptsUntested: acceptUntestedSetting,
     dryRun: dryRunSetting('Run the checks, and change nothing'),
     yes: yesSetting,
     ...clientSettings,
@@ -55,7 +56,8 @@ export const routersRetireCommand = defineFolderCommand({
   async run(context, given) {
     const { out, signal } = context;
     const { id } = given;
-    const access = given.keepKey ? null : accessFor(given.directory, given.cluster, given.nats);
+    const { acceptsUntested } = given;
+    const access = given.keepKey ? null : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested };
     return withSession(context, given, async ({ client, connection }) => {
       if (!given.dryRun) await refuseReadOnly(connection, given);
       const findings = await out.during('Running the checks', findingsOf(client, access, id));

@@ -1,0 +1,171 @@
+/**
+ * Takes a key from a controller as an operation of the cluster. The leader runs the checks, keeps other operations away, and
+ * verifies the effect. This process revokes the key when the leader has reached that step, because only it has the signing key.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import type { FeatureGate } from '../../messaging/feature-gates.js';
+import {
+  type KeyParameters,
+  type KeyReport,
+  keyReportSentenceMax,
+  type OperationPlan,
+  type OperationView,
+  revokeStepName,
+} from '../../messaging/schemas/operations.js';
+import { type Access, connectAs, flagsOf, registrar, withControllers } from './access.js';
+import type { ControllerFacts } from './controllers.js';
+import { type Applied, testedSentence } from './effect.js';
+
+const keysGate: FeatureGate = 'key-operations';
+const reportEveryMs = 100;
+/** Long enough for several elections. */
+const leaderMaxMs = 20_000;
+
+/** The leader's plan, or the reason why the cluster cannot run the operation. */
+export async function planKeyOperation(
+  access: Access,
+  parameters: KeyParameters,
+  { statuses }: ControllerFacts,
+): Promise<OperationPlan | string> {
+  const members = statuses.filter(({ state }) => state === 'member');
+  if (members.length === 0) return 'no member of a cluster answers';
+  if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
+  const plan = await withControllers(access, (client) => client.request('operation.plan', parameters));
+  if (!(plan instanceof QuorateError)) return plan;
+  return plan.code === 'nats-refused'
+    ? `NATS does not permit it before \`quorate auth push${flagsOf(access).dirAndNats}\``
+    : plan.message;
+}
+
+export interface KeyWork<Result extends Applied> {
+  readonly parameters: KeyParameters;
+  /** User and machine, for the record. */
+  readonly origin: string;
+  readonly signal: AbortSignal;
+  readonly revoke: () => Promise<Result>;
+  readonly show: (operation: OperationView) => void;
+}
+
+/**
+ * Resolves when the operation has ended. If a server may still accept the key, the operation has failed, and the result says so.
+ * Resolves to an error if nothing was changed. @throws QuorateError for a failure after the revocation began
+ */
+export async function runKeyOperation<Result extends Applied>(
+  access: Access,
+  work: KeyWork<Result>,
+): Promise<{ readonly result: Result; readonly operation: string } | QuorateError> {
+  const connection = await connectAs(access, registrar).catch(toQuorateError);
+  if (connection instanceof QuorateError) return connection;
+  try {
+    const { cluster } = access.deployment;
+    const client = createApiClient({
+      connection,
+      cluster,
+      from: registrar.name,
+      origin: work.origin,
+      timeoutMs: leaderMaxMs,
+    });
+    const ready = await start(client, work).catch((error: unknown) => notStarted(work.parameters.node, error));
+    return ready instanceof QuorateError ? ready : { result: await finish(client, work, ready), operation: ready.id };
+  } finally {
+    await connection.close();
+  }
+}
+
+const working: KeyReport = { state: 'working', sentence: '' };
+const interrupted: KeyReport = { state: 'failed', sentence: 'the command was interrupted' };
+
+/** Resolves when the key may be revoked. */
+async function start(client: ApiClient, work: KeyWork<Applied>): Promise<OperationView> {
+  const started = await client.request('key.start', work.parameters, { signal: work.signal });
+  const isReady = ({ steps }: OperationView): boolean =>
+    steps.some(({ step, state }) => step === revokeStepName && state === 'running');
+  const operation = await follow(client, work, started, () => working, isReady);
+  if (operation.finishedAt !== null) throw errorOf(operation);
+  return operation;
+}
+
+async function finish<Result extends Applied>(
+  client: ApiClient,
+  work: KeyWork<Result>,
+  ready: OperationView,
+): Promise<Result> {
+  let report = working;
+  const following = follow(
+    client,
+    work,
+    ready,
+    () => report,
+    () => false,
+  ).catch(toQuorateError);
+  let result: Result;
+  try {
+    work.signal.throwIfAborted();
+    result = await work.revoke();
+    report = reportOf(
+      result.seen === true ? 'refused' : 'unconfirmed',
+      testedSentence(result) || result.reload.sentence,
+    );
+  } catch (error) {
+    report = work.signal.aborted ? interrupted : reportOf('failed', toQuorateError(error).message);
+    await following;
+    throw error;
+  }
+  const ended = await following;
+  if (result.seen !== true) return result;
+  if (ended instanceof QuorateError) throw unfinished(work.parameters.node, ready.id, ended);
+  if (ended.state !== 'done') throw errorOf(ended);
+  return result;
+}
+
+/** Repeats the report until the operation has ended or reached the goal. */
+async function follow(
+  client: ApiClient,
+  { show, signal }: KeyWork<Applied>,
+  first: OperationView,
+  present: () => KeyReport,
+  isAtGoal: (operation: OperationView) => boolean,
+): Promise<OperationView> {
+  for (;;) {
+    // An interrupted process ends soon, and other operations should not wait until the leader notices its silence.
+    const report = signal.aborted && present().state === 'working' ? interrupted : present();
+    const operation = await client.request('key.report', { id: first.id, report });
+    show(operation);
+    if (operation.finishedAt !== null || isAtGoal(operation)) return operation;
+    await sleep(reportEveryMs);
+  }
+}
+
+function reportOf(state: KeyReport['state'], sentence: string): KeyReport {
+  return { state, sentence: sentence.slice(0, keyReportSentenceMax) };
+}
+
+function errorOf({ id, state, error }: OperationView): QuorateError {
+  if (error !== null) return QuorateError.fromWire(error);
+  return new QuorateError('operation-failed', `the operation ${id} was ${state}; nothing was changed`, {
+    remedy: `See who did that: \`quorate operations show ${id}\`.`,
+  });
+}
+
+function notStarted(node: string, error: unknown): QuorateError {
+  const cause = toQuorateError(error);
+  if (cause.code === 'check-failed' || cause.code === 'operation-failed') return cause;
+  return new QuorateError('operation-failed', `the key of ${node} is still valid: ${cause.message}`, {
+    remedy: 'Check `quorate status`, and run the command again. Without a leader, it works without an operation.',
+    cause,
+  });
+}
+
+function unfinished(node: string, id: string, cause: QuorateError): QuorateError {
+  return new QuorateError(
+    'operation-failed',
+    `the key of ${node} is revoked, but the operation ${id} cannot end: ${cause.message}`,
+    {
+      remedy:
+        'Check `quorate status`: the cluster may have lost its quorum. The operation ends when there is a leader.',
+      cause,
+    },
+  );
+}

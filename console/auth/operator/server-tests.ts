@@ -1,0 +1,117 @@
+/** Tests whether the servers and leaf nodes enforce a push. A server counts as `applied` only after it has refused a revoked key. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { QuorateError } from '../../../messaging/errors.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
+import { type Access, commonOptions, withControllers } from '../access.js';
+import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
+import type { ServerEffect } from '../effect.js';
+import { jwtsInUse, leafServerName, send } from './system.js';
+
+export interface Pushed {
+  readonly access: Access;
+  /** With the JWT that was pushed. */
+  readonly deployment: OperatorDeployment;
+  readonly keys: TrialKeys;
+}
+
+const effectMaxMs = 3_000;
+const effectPollMs = 50;
+const awayAttemptsMin = 3;
+/** A controller waits for two connections to each server. */
+const controllerTrialMaxMs = 6_000;
+const controllerTrialApartMs = 250;
+
+/** `connection`: to this server, in the system account. */
+export async function testServer(
+  { access, deployment, keys }: Pushed,
+  server: string,
+  connection: NatsConnection,
+): Promise<ServerEffect> {
+  const deadline = performance.now() + effectMaxMs;
+  for (let attempt = 1; ; attempt += 1) {
+    const { state } = await tryRevocation(server, keys, commonOptions(access));
+    // The server has just accepted a connection, so a single slow attempt does not show that it is away.
+    const hasTriedEnough = state !== 'away' || attempt >= awayAttemptsMin;
+    if (state === 'applied' || (performance.now() > deadline && hasTriedEnough)) return { server, state };
+    if (attempt === 2) await send(connection, deployment.trust.accountJwt, []);
+    await sleep(effectPollMs);
+  }
+}
+
+/** The port of a leaf node is often closed to this machine. `confirming` names the servers that have received the push. */
+export async function testLeaf(
+  { access, keys }: Pushed,
+  leaf: Leaf,
+  confirming: Promise<readonly string[]>,
+): Promise<ServerEffect> {
+  const server = `leaf ${leaf.name}`;
+  const [address = ''] = serversOf({ hosts: [leaf.host], port: leaf.port });
+  const isConfirmed = (await confirming).includes(leafServerName(leaf.name));
+  const deadline = performance.now() + effectMaxMs;
+  for (;;) {
+    const { state, name } = await tryRevocation(address, keys, commonOptions(access));
+    // From here, the address may lead to another server, as when two sites use the same private network.
+    const isThisLeaf = name === leafServerName(leaf.name);
+    if (state === 'applied' && isThisLeaf) return { server, state };
+    if (!isConfirmed) return { server, state: 'away' };
+    if (performance.now() > deadline) return { server, state: isThisLeaf ? 'outdated' : 'untested' };
+    await sleep(effectPollMs);
+  }
+}
+
+/**
+ * Through a tunnel, this machine reaches only some servers. The others are asked which JWT they use, and a controller then tests
+ * them. A server that does not answer has no name here.
+ */
+export async function testOthers(
+  pushed: Pushed,
+  connection: NatsConnection,
+  testedNames: ReadonlySet<string>,
+): Promise<readonly ServerEffect[]> {
+  const expected = pushed.deployment.hosts.length - testedNames.size;
+  const asked = await askOthers(connection, pushed.deployment, testedNames);
+  const untested = [...asked].filter(([, state]) => state === 'untested').map(([name]) => name);
+  const refuses = untested.length === 0 ? new Map<string, boolean>() : await haveTested(pushed, untested);
+  const answered = [...asked].map(([server, state]): ServerEffect => {
+    if (!refuses.has(server)) return { server, state };
+    return { server, state: refuses.get(server) === true ? 'applied' : 'outdated' };
+  });
+  const silent = Array.from(
+    { length: Math.max(0, expected - asked.size) },
+    (): ServerEffect => ({ server: 'a server that --nats does not name', state: 'away' }),
+  );
+  return [...answered, ...silent];
+}
+
+async function askOthers(
+  connection: NatsConnection,
+  { hosts, trust }: OperatorDeployment,
+  testedNames: ReadonlySet<string>,
+): Promise<ReadonlyMap<string, 'untested' | 'outdated'>> {
+  const states = new Map<string, 'untested' | 'outdated'>();
+  const deadline = performance.now() + effectMaxMs;
+  for (;;) {
+    const inUse = [...(await jwtsInUse(connection, trust))].filter(([name]) => !testedNames.has(name));
+    // A server without clients will use the JWT that it has stored.
+    const idle = inUse.filter(([, jwt]) => jwt === null).map(([name]) => name);
+    const stored = idle.length === 0 ? [] : await send(connection, trust.accountJwt, idle);
+    for (const [name, jwt] of inUse)
+      states.set(name, jwt === trust.accountJwt || stored.includes(name) ? 'untested' : 'outdated');
+    const isComplete = states.size >= hosts.length - testedNames.size && ![...states.values()].includes('outdated');
+    if (isComplete || performance.now() > deadline) return states;
+    await sleep(effectPollMs);
+  }
+}
+
+/** For each server that a controller has reached, whether it refuses the revoked key. Each attempt may go to another controller. */
+async function haveTested({ access, keys }: Pushed, names: readonly string[]): Promise<ReadonlyMap<string, boolean>> {
+  const refuses = new Map<string, boolean>();
+  const options = { attemptMs: controllerTrialMaxMs, timeoutMs: controllerTrialMaxMs, retry: false };
+  for (let attempt = 1; attempt <= awayAttemptsMin && !names.every((name) => refuses.get(name)); attempt += 1) {
+    if (attempt > 1) await sleep(controllerTrialApartMs);
+    const answer = await withControllers(access, (client) => client.request('key.try', keys, options));
+    for (const server of answer instanceof QuorateError ? [] : answer.servers) refuses.set(server.name, server.refuses);
+  }
+  return refuses;
+}

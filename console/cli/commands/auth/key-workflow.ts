@@ -1,0 +1,148 @@
+/**
+ * The workflow that takes a key from a controller, on the command line: plan, checks, confirmation and progress. If the cluster
+ * cannot run an operation, the key is still revoked after this machine's checks, because a stolen key must end without a quorum too.
+ */
+import { QuorateError } from '../../../../messaging/errors.js';
+import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
+import type { Access } from '../../../auth/access.js';
+import { keyLossFindings, mergeFindings } from '../../../auth/controller-checks.js';
+import { askControllers, type ControllerFacts } from '../../../auth/controllers.js';
+import { isOperatorMode, wasRevoked } from '../../../auth/deployment.js';
+import type { Applied } from '../../../auth/effect.js';
+import { planKeyOperation, runKeyOperation } from '../../../auth/key-operation.js';
+import { reloadsAll } from '../../../auth/reload.js';
+import { dryRunSetting, understoodSetting, yesSetting } from '../../config/common.js';
+import type { SettingTable, SettingValues } from '../../config/setting.js';
+import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { checkLines, planLines } from '../../output/operation-lines.js';
+import type { Output } from '../../output/output.js';
+import { StepPrinter } from '../../output/step-printer.js';
+import type { CommandContext, ExitCode } from '../command.js';
+import { verboseSetting } from '../operations/verbose.js';
+import { originOf } from '../session.js';
+
+export const keyWorkflowSettings = {
+  dryRun: dryRunSetting('Run the checks, and change nothing'),
+  yes: yesSetting,
+  understood: understoodSetting('ID', 'With --yes: cut this controller off although a check fails, as after a theft'),
+  verbose: verboseSetting(),
+} as const satisfies SettingTable;
+
+export type KeyWorkflowSettings = SettingValues<typeof keyWorkflowSettings>;
+
+export interface KeyPlan {
+  readonly parameters: KeyParameters;
+  /** Of this machine and of the leader. */
+  readonly findings: readonly Finding[];
+  /** The leader's plan, or the reason why there will be no operation. */
+  readonly operation: OperationPlan | string;
+}
+
+/** The id of the operation; null if there was none. */
+export type Recorded<Result> = Result & { readonly operation: string | null };
+
+/** `own`: the findings that need the folder, or that must be known without a leader. */
+export async function planKeyLoss(
+  { out }: CommandContext,
+  access: Access,
+  wanted: { readonly parameters: KeyParameters; readonly facts: ControllerFacts; readonly own: readonly Finding[] },
+): Promise<KeyPlan> {
+  const { parameters, facts, own } = wanted;
+  const plan = await out.during('Running the checks', planKeyOperation(access, parameters, facts));
+  if (typeof plan === 'string') return { parameters, findings: own, operation: plan };
+  const isByHand = !isOperatorMode(access.deployment) && !reloadsAll(access.store, access.deployment);
+  const operation = isByHand ? 'the change takes effect only when you copy the accounts to the servers' : plan;
+  return { parameters, findings: mergeFindings(own, plan.findings), operation };
+}
+
+export async function planRevocation(context: CommandContext, access: Access, id: string): Promise<KeyPlan> {
+  const facts = await context.out.during('Asking the controllers', askControllers(access, id));
+  const parameters = { workflow: 'revoke-key', node: id } as const;
+  const remedy = `Remove it first: \`quorate members remove ${id}\`.`;
+  if (!wasRevoked(access.deployment, { role: 'controller', name: id }))
+    return planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) });
+  // A repeated revocation only brings it to the servers that were away, so no check may stop it.
+  const plan = await planKeyLoss(context, access, { parameters, facts, own: [] });
+  const failed = failureIn(plan.findings);
+  return failed === undefined ? plan : { parameters, findings: [], operation: failed.sentence };
+}
+
+/** The last line of a result. */
+export function operationLines({ operation }: Recorded<Applied>): readonly string[] {
+  return operation === null ? [] : [`  operation ${operation}`];
+}
+
+const failureIn = (findings: readonly Finding[]) => findings.find(({ outcome }) => outcome === 'fail');
+
+function linesOf(out: Output, access: Access, verbose: boolean, plan: KeyPlan): readonly string[] {
+  const { parameters, findings, operation } = plan;
+  const where = ` in cluster ${access.deployment.cluster}`;
+  if (typeof operation !== 'string')
+    return planLines(out, { ...operation, findings: [...findings] }, where, { verbose });
+  const title = `${parameters.workflow === 'revoke-key' ? 'Revoke' : 'Rotate'} the key of ${parameters.node}`;
+  const checks = findings.length === 0 ? [] : ['Checks', ...checkLines(out, findings, verbose), ''];
+  return [`${out.style('bold', title)}${where}`, '', ...checks, withoutOperation(operation), ''];
+}
+
+const withoutOperation = (reason: string): string => `This does not run as an operation: ${reason.replace(/\.$/, '')}.`;
+
+/** `plan`: for a change that takes no key from a controller, only its title. */
+export function showDryRun(out: Output, access: Access, given: KeyWorkflowSettings, plan: KeyPlan | string): ExitCode {
+  const findings = typeof plan === 'string' ? [] : plan.findings;
+  const mayRun = failureIn(findings) === undefined;
+  const lines =
+    typeof plan === 'string'
+      ? [`${out.style('bold', plan)} in cluster ${access.deployment.cluster}`]
+      : linesOf(out, access, given.verbose, plan);
+  const last = mayRun ? 'Nothing was changed (--dry-run).' : 'It cannot start; nothing was changed.';
+  if (out.json) out.printJson({ findings, mayRun });
+  else out.print([...lines, last].join('\n'));
+  return mayRun ? 0 : 1;
+}
+
+/** @throws QuorateError `check-failed`, `not-confirmed` */
+async function passChecks(
+  { out, signal }: CommandContext,
+  access: Access,
+  given: KeyWorkflowSettings,
+  plan: KeyPlan,
+): Promise<void> {
+  const { findings, parameters } = plan;
+  const { node } = parameters;
+  out.note(linesOf(out, access, given.verbose, plan).join('\n'));
+  const failed = failureIn(findings);
+  if (failed !== undefined && given.understood === undefined)
+    throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; its key is still valid`, {
+      remedy: `${failed.remedy} If the key was stolen and must end at once: ${namedInScript(node)}.`,
+      details: { findings },
+    });
+  refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
+  if (findings.every(({ outcome }) => outcome === 'ok')) return;
+  // Scripts for static keys have never had to give --yes.
+  const yes = given.yes || (failed === undefined && !out.canAsk && !isOperatorMode(access.deployment));
+  await confirm(out, { word: node, purpose: `cut ${node} off`, yes, signal });
+}
+
+/** Shows the plan, asks for confirmation if a check has not passed, and calls `revoke` when the operation has reached that step. */
+export async function takeKey<Result extends Applied>(
+  context: CommandContext,
+  access: Access,
+  given: KeyWorkflowSettings,
+  plan: KeyPlan,
+  revoke: () => Promise<Result>,
+): Promise<Recorded<Result>> {
+  const { out, signal } = context;
+  await passChecks(context, access, given, plan);
+  if (typeof plan.operation !== 'string') {
+    const failed = failureIn(plan.findings);
+    const printer = new StepPrinter(out);
+    const show = printer.show.bind(printer);
+    const work = { parameters: plan.parameters, origin: originOf(), signal, revoke, show };
+    const ran = failed === undefined ? await runKeyOperation(access, work).finally(() => printer.end()) : null;
+    if (ran !== null && !(ran instanceof QuorateError)) return { ...ran.result, operation: ran.operation };
+    if (ran !== null && given.understood === undefined) throw ran;
+    out.note(withoutOperation(ran?.message ?? `the check ${failed?.check} is overridden`));
+  }
+  signal.throwIfAborted();
+  return { ...(await out.during('Revoking', revoke())), operation: null };
+}

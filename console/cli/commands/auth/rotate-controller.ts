@@ -1,0 +1,145 @@
+/** Replaces the key of a controller. Wherever that is possible, the controller moves to its new key before the old one ends. */
+import { existsSync } from 'node:fs';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { ok } from '../../../../messaging/finding.js';
+import { userClaimsOf } from '../../../../messaging/nats/creds.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { readTextFile } from '../../../../messaging/text/text-file.js';
+import { type Access, flagsOf, keyPathOf } from '../../../auth/access.js';
+import { keyLossFindings, reloadFindings } from '../../../auth/controller-checks.js';
+import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../auth/controllers.js';
+import { inOperatorMode, isOperatorMode, known } from '../../../auth/deployment.js';
+import type { Applied } from '../../../auth/effect.js';
+import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../auth/keys.js';
+import type { CommandContext } from '../command.js';
+import { refuseWithoutEffect } from './common.js';
+import { type KeyPlan, type KeyWorkflowSettings, planKeyLoss, type Recorded, takeKey } from './key-workflow.js';
+
+export type RotateSettings = KeyWorkflowSettings & Who & { readonly keepOld: boolean; readonly dropOld: boolean };
+
+const keyInFile = ({ key }: ControllerFacts): string | null => (key === null || key === 'older' ? null : key.publicKey);
+
+const storesItsKey = ({ deployment }: Access, { key }: ControllerFacts): boolean =>
+  isOperatorMode(deployment) && key !== null && key !== 'older' && key.mayReplace;
+
+const readAgain = (access: Access): Access => ({ ...access, deployment: access.store.read() });
+
+/** The findings if the controller's file does not hold the key that remains. */
+function lossFindings(access: Access, id: string, facts: ControllerFacts): readonly Finding[] {
+  const { deployment } = access;
+  const rotate = (flag: string): string =>
+    `\`quorate auth rotate controller ${id} ${flag}${flagsOf(access).dirAndNats}\``;
+  const remedy =
+    known(deployment, 'controller', id).previousKey === null
+      ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`
+      : `Copy the new file to its host, and then run ${rotate('--drop-old')}.`;
+  const isCutOffForGood = !isOperatorMode(deployment) && facts.key !== null;
+  const findings = [
+    ...keyLossFindings({ ...facts, id, remedy }),
+    ...(isCutOffForGood ? reloadFindings(id, facts.serverVersion, deployment.hosts.length, remedy) : []),
+  ];
+  if (facts.key !== 'older') return findings;
+  // It may well have the new file, but cannot say so, and reconnects only when it is restarted or cut off.
+  return findings.map((each) =>
+    each.outcome === 'ok'
+      ? each
+      : { ...each, outcome: 'warn', remedy: `Copy the new file to ${id}, and restart it, before its old key ends.` },
+  );
+}
+
+function planFor(
+  context: CommandContext,
+  access: Access,
+  id: string,
+  facts: ControllerFacts,
+  cutsOff: boolean,
+): Promise<KeyPlan> {
+  const own = cutsOff ? lossFindings(access, id, facts) : [ok('new-key-first', `${id} is never without a valid key.`)];
+  return planKeyLoss(context, access, { parameters: { workflow: 'rotate-key', node: id, cutsOff }, facts, own });
+}
+
+/** The plan for a dry run; null if the controller loses no key. */
+export async function planRotation(
+  context: CommandContext,
+  access: Access,
+  given: RotateSettings,
+): Promise<KeyPlan | null> {
+  const { name, keepOld, dropOld } = given;
+  const { publicKey, previousKey } = known(access.deployment, 'controller', name);
+  if (previousKey === null && (keepOld || dropOld)) return null;
+  const facts = await context.out.during('Asking the controllers', askControllers(access, name));
+  const endsInUse = dropOld ? keyInFile(facts) !== publicKey : !keepOld && !storesItsKey(access, facts);
+  // A third key ends one of the two that an unfinished rotation has left.
+  const endsUnknown = previousKey !== null && ![publicKey, previousKey].includes(keyInFile(facts) ?? '');
+  return planFor(context, access, name, facts, endsInUse || endsUnknown);
+}
+
+/** Ends the older of two keys. If the controller's file holds the newer one, it reconnects with that first. */
+async function endOldKey(
+  context: CommandContext,
+  access: Access,
+  given: RotateSettings,
+  facts: ControllerFacts,
+): Promise<Recorded<Applied>> {
+  const { name } = given;
+  const { publicKey } = known(access.deployment, 'controller', name);
+  const hasNewKey = keyInFile(facts) === publicKey;
+  return takeKey(context, access, given, await planFor(context, access, name, facts, !hasNewKey), async () => {
+    if (hasNewKey) await switchKeyOn(access, name, { publicKey });
+    return dropOldKey(access, given, Date.now());
+  });
+}
+
+export async function rotateController(
+  context: CommandContext,
+  access: Access,
+  given: RotateSettings,
+): Promise<Recorded<Applied>> {
+  const { name, dropOld } = given;
+  const { publicKey, previousKey } = known(access.deployment, 'controller', name);
+  if (dropOld && previousKey === null) return { ...(await dropOldKey(access, given, Date.now())), operation: null };
+  const facts = await context.out.during('Asking the controllers', askControllers(access, name));
+  if (dropOld) return endOldKey(context, access, given, facts);
+  // After an unfinished rotation there are two keys, and only the one in use can stay beside the next.
+  if (previousKey === null || keyInFile(facts) === previousKey)
+    return giveNextKey(context, access, given, { facts, kept: previousKey ?? publicKey });
+  refuseWithoutEffect(access, await endOldKey(context, access, given, facts), `the old key of ${name} still works`);
+  return giveNextKey(context, readAgain(access), given, { facts, kept: publicKey });
+}
+
+async function giveNextKey(
+  context: CommandContext,
+  access: Access,
+  given: RotateSettings,
+  { facts, kept }: { readonly facts: ControllerFacts; readonly kept: string },
+): Promise<Recorded<Applied>> {
+  const { name } = given;
+  if (given.keepOld) return { ...(await addNextKey(access, given, { kept }, Date.now())), operation: null };
+  if (isOperatorMode(access.deployment)) {
+    const isOnHost = storesItsKey(access, facts);
+    const revoke = () =>
+      isOnHost ? rotateOnHost(access, given, kept) : addNextKey(access, given, { kept: null }, Date.now());
+    return takeKey(context, access, given, await planFor(context, access, name, facts, !isOnHost), revoke);
+  }
+  // Only the new file shows whether the controller reads it from this folder.
+  refuseWithoutEffect(access, await addNextKey(access, given, { kept }, Date.now()), 'the new key is not accepted yet');
+  const withBoth = readAgain(access);
+  try {
+    return await endOldKey(context, withBoth, given, await askControllers(withBoth, name));
+  } catch (error) {
+    if (error instanceof QuorateError) error.message += `; its new key is in ${keyPathOf(access, given)}`;
+    throw error;
+  }
+}
+
+/** The record names the new key before its JWT exists, so that a later revocation finds it even if this command is interrupted. */
+async function rotateOnHost(access: Access, who: Who, kept: string): Promise<Applied> {
+  const { store, deployment } = access;
+  const publicKey = await createKeyOn(access, who.name);
+  await addNextKey(access, who, { kept, publicKey }, Date.now());
+  const jwt = await (await operatorMode()).signIdentity(store, inOperatorMode(deployment, 'a JWT'), who, publicKey);
+  await switchKeyOn(access, who.name, { publicKey, jwt });
+  const file = store.credsFile(who);
+  if (existsSync(file) && userClaimsOf(readTextFile(file))?.sub !== publicKey) store.removeKey(who);
+  return dropOldKey(access, who, Date.now());
+}

@@ -1,0 +1,40 @@
+/** Tests a revocation on the NATS servers for an operator who reaches only some of them, as through a tunnel. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
+import { addressOf } from '../../../messaging/nats/server-order.js';
+import type { ApiResult } from '../../../messaging/schemas/api.js';
+import type { Context } from '../context/index.js';
+
+const connectMaxMs = 2_000;
+
+export class ServerTrials {
+  readonly #context: Context;
+  #isBusy = false;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Connects only to the servers that this controller uses itself. @throws QuorateError `overloaded` during another test. */
+  async run(keys: TrialKeys): Promise<ApiResult<'key.try'>> {
+    if (this.#isBusy) throw new QuorateError('overloaded', 'another test of the NATS servers is running');
+    const { config, connections, cluster, nodeId } = this.#context;
+    const known = [...config.nats.servers, ...(connections.service.info?.connect_urls ?? [])];
+    // Prefer the configured form of an address, because its scheme may ask for TLS.
+    const servers = new Map(known.toReversed().map((server) => [addressOf(server), server]));
+    const options = {
+      name: `quorate ${cluster} ${nodeId} trial`,
+      tls: config.nats.tls,
+      connectTimeoutMs: connectMaxMs,
+    };
+    this.#isBusy = true;
+    try {
+      const trials = await Promise.all([...servers.values()].map((server) => tryRevocation(server, keys, options)));
+      return {
+        servers: trials.flatMap(({ name, state }) => (name === null ? [] : { name, refuses: state === 'applied' })),
+      };
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+}

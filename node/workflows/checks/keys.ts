@@ -1,0 +1,33 @@
+/** Checks that run before a controller loses a key. */
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import type { OperationParameters } from '../../../messaging/index.js';
+import { isVoter } from '../../raft/index.js';
+import { unableVoters } from '../facts.js';
+import { type Check, fail, ok, quorumInWords } from './check.js';
+
+const keysGate: FeatureGate = 'key-operations';
+
+/** Whether the controller is left without a valid key. */
+export function cutsOff(parameters: OperationParameters): boolean {
+  return parameters.workflow === 'rotate-key' ? parameters.cutsOff : parameters.workflow === 'revoke-key';
+}
+
+export const keyOperationsUnderstood: Check = {
+  name: 'key-operations-understood',
+  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  answer: ({ gates }) =>
+    gates.some(({ gate }) => gate === keysGate)
+      ? ok('all members support this operation')
+      : fail(`the feature ${keysGate} is not enabled yet: not all members are known to support it`),
+};
+
+export const quorumRemains: Check = {
+  name: 'quorum-remains',
+  remedy: 'First start the unreachable voters, or remove this controller: `quorate members remove ID`.',
+  answer: (facts, { target, parameters, after }) => {
+    if (!cutsOff(parameters)) return ok(`${target} stays connected`);
+    if (!isVoter(facts.configuration, target)) return ok(`${target} has no vote`);
+    const said = `without ${target}, ${quorumInWords(after)}${unableVoters(facts, target)}`;
+    return after.healthyVoters < after.quorum ? fail(said) : ok(said);
+  },
+};

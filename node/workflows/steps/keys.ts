@@ -1,0 +1,103 @@
+/**
+ * The parts that the revocation and the rotation of a controller's key share. Controllers cannot revoke, so the operator's
+ * command does that when its step runs. The command repeats its report until the operation ends, and so reaches a new leader too.
+ */
+import { type KeyReport, revokeStepName } from '../../../messaging/schemas/operations.js';
+import { cluster, keys } from '../checks/index.js';
+import type { Step, Verification, Work } from '../definition.js';
+import { contactHealthyMs } from '../facts.js';
+import { transferLeadership } from '../remove.js';
+import { failed, waitUntil } from './waits.js';
+
+/** A command that is silent for this long has ended. Its operation must not block all others. */
+export const commandSilenceMaxMs = 15_000;
+/** A switch of keys, a reload command and the tests of the servers together take less. */
+export const revocationMaxMs = 180_000;
+export const connectionMaxMs = 15_000;
+
+export const keyChecks = [
+  cluster.leaderCommittedInTerm,
+  keys.keyOperationsUnderstood,
+  cluster.noChangePending,
+  cluster.noOperationRunning,
+  cluster.noTransferRunning,
+  keys.quorumRemains,
+];
+
+export function repeatRemedy(workflow: string, target: string): string {
+  const verb = workflow === 'revoke-key' ? 'revoke' : 'rotate';
+  return `On the machine with the keys, run \`quorate auth ${verb} controller ${target}\` again.`;
+}
+
+const failure = ({ parameters, target }: Work, sentence: string) =>
+  failed(sentence, repeatRemedy(parameters.workflow, target));
+
+const checkQuorum: Step = {
+  name: 'check-quorum',
+  title: (target) => `Check again that the quorum does not need ${target}`,
+  applies: keys.cutsOff,
+  run: async (work) => {
+    await work.recheck([keys.quorumRemains]);
+    return 'it does not';
+  },
+};
+
+/** Resolves to the command's last report, once it has finished. */
+async function finalReport(work: Work): Promise<KeyReport> {
+  const { actions, operation, target } = work;
+  const beganAt = actions.now();
+  const unknown = `it is not known whether the key of ${target} is revoked`;
+  let last: KeyReport = { state: 'working', sentence: '' };
+  await waitUntil(work, {
+    forMs: revocationMaxMs,
+    until: () => {
+      const heard = actions.keyReport(operation.id);
+      last = heard?.report ?? last;
+      if (last.state !== 'working') return true;
+      if (Math.min(heard?.ageMs ?? Number.POSITIVE_INFINITY, actions.now() - beganAt) > commandSilenceMaxMs)
+        throw failure(work, `the command has not reported for ${commandSilenceMaxMs / 1_000} s, so ${unknown}`);
+      return 'waiting for the command';
+    },
+    otherwise: () => failure(work, `the command did not finish in ${revocationMaxMs / 1_000} s, so ${unknown}`),
+  });
+  return last;
+}
+
+const revoke: Step = {
+  name: revokeStepName,
+  title: (target) => `Revoke the present key of ${target}`,
+  noReturn: {
+    because: 'the command is revoking the key, and a revoked key never works again',
+    instead: 'Wait until the operation ends, which takes only seconds.',
+  },
+  run: async (work) => {
+    const { state, sentence } = await finalReport(work);
+    if (state === 'failed') throw failure(work, sentence);
+    return 'the revocation is saved';
+  },
+};
+
+/** A controller that switches to a new key transfers its leadership itself. */
+export const keySteps: readonly Step[] = [{ ...transferLeadership, applies: keys.cutsOff }, checkQuorum, revoke];
+
+export const serversRefuseKey: Verification = {
+  name: 'servers-refuse-key',
+  title: () => 'Each NATS server refuses the revoked key',
+  run: async (work) => {
+    const { state, sentence } = await finalReport(work);
+    if (state !== 'refused') throw failure(work, `the key of ${work.target} may still work: ${sentence}`);
+    return sentence;
+  },
+};
+
+/** The times since the leader last heard the controller's status, and its replication if it is a member. */
+export function silencesOf({ actions, target }: Work): readonly number[] {
+  const progress = actions.progress(target);
+  const ofStatus = actions.status(target)?.ageMs ?? Number.POSITIVE_INFINITY;
+  return progress === undefined ? [ofStatus] : [ofStatus, progress.lastContactMs ?? Number.POSITIVE_INFINITY];
+}
+
+/** Whether the controller is silent for long enough that the checks of the next operation do not count it. */
+export function isCutOff(work: Work): boolean {
+  return silencesOf(work).every((silentMs) => silentMs > contactHealthyMs);
+}

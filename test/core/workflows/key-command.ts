@@ -1,0 +1,26 @@
+/** The command that revokes a controller's key, as the leader sees it in virtual time. */
+import type { KeyReport } from '../../../messaging/index.js';
+import type { World } from './world.js';
+
+export const refusedEverywhere: KeyReport = { state: 'refused', sentence: 'tested on 3 servers' };
+const revokesInMs = 300;
+
+export interface KeyCommand {
+  /** The leader under which it revoked the key; undefined if it has not. */
+  revokedUnder?: string | null;
+}
+
+/** It begins when the leader first waits for it. `cutOff`: the controller that loses its connection, if any. */
+export function startKeyCommand(world: World, cutOff: string | null, last = refusedEverywhere): KeyCommand {
+  const command: KeyCommand = {};
+  let beganAt: number | undefined;
+  world.store.putRecord('gate', 'key-operations', { version: 7, index: 1, at: 0 });
+  world.keyReport = () => {
+    beganAt ??= world.clock.now();
+    if (world.clock.now() - beganAt < revokesInMs) return { report: { state: 'working', sentence: '' }, ageMs: 50 };
+    command.revokedUnder ??= world.leader;
+    if (cutOff !== null) world.disconnect(cutOff);
+    return { report: last, ageMs: 50 };
+  };
+  return command;
+}

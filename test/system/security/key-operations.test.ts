@@ -1,0 +1,119 @@
+/** Taking a key from a controller is an operation: it has a record, excludes other operations, and survives the leader's death. */
+import { rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import ava from 'ava';
+import type { OperationView } from '../../../messaging/index.js';
+import { revokeStepName } from '../../../messaging/schemas/operations.js';
+import { hasLoopbackHosts } from '../../support/operator-mode.js';
+import { startQuorate } from '../../support/process.js';
+import { eventually } from '../../support/wait.js';
+import { accepted, copyOf, ids, refused, trials, world } from './operator-world.js';
+
+const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
+
+/** The world, once all three voters are healthy and the leader would start a key operation. */
+async function ready() {
+  const started = await world();
+  const isReady = async (): Promise<boolean> => {
+    const plan = await started.client.request('operation.plan', { workflow: 'rotate-key', node: 'ctrl1' });
+    return plan.mayRun && plan.before.healthyVoters === ids.length;
+  };
+  await eventually(isReady, { what: 'three healthy voters', timeoutMs: 90_000 });
+  return started;
+}
+
+async function newest(): Promise<OperationView | undefined> {
+  return (await (await world()).client.request('operation.list', { limit: 1 })).operations[0];
+}
+
+/** Holds the lock of the folder, so that a command waits in its step. Returns a function that releases it. */
+async function lockFolder(): Promise<() => void> {
+  const lock = path.join((await world()).store.directory, 'auth.lock');
+  writeFileSync(lock, `${process.pid}`);
+  return () => rmSync(lock, { force: true });
+}
+
+const isRevoking = async (): Promise<boolean> =>
+  (await newest())?.steps.some(({ step, state }) => step === revokeStepName && state === 'running') === true;
+
+test('a rotation has a record, which names the machine and what was verified', async (t) => {
+  t.timeout(180_000);
+  const { auth, client } = await ready();
+  const before = await newest();
+  t.regex((await auth('rotate', 'controller', 'ctrl2', '--dry-run')).stdout, /checks passed[\s\S]*Steps/);
+  t.deepEqual(await newest(), before, 'a dry run starts nothing');
+  const { stdout, stderr } = await auth('rotate', 'controller', 'ctrl2', '--json');
+  const record = await client.request('operation.get', { id: JSON.parse(stdout || '{}').operation ?? stderr });
+  t.like(record, { state: 'done', title: 'rotate the key of ctrl2', requestedBy: 'registrar' });
+  t.regex(record.origin ?? '', /.@./);
+  t.deepEqual(
+    record.verifications.map(({ detail }) => detail),
+    ['tested on 3 servers', 'it is connected'],
+  );
+  const forged = client.request('key.report', { id: record.id, report: { state: 'refused', sentence: '' } });
+  await t.throwsAsync(forged, { code: 'not-found', message: /alice has started no operation/ });
+});
+
+test('no key is taken while another operation runs, unless the operator insists', async (t) => {
+  t.timeout(180_000);
+  const { auth, client, store } = await ready();
+  await auth('add', 'controller', 'spare');
+  const key = copyOf(store.credsFile({ role: 'controller', name: 'spare' }));
+  const { id } = await client.request('operation.start', { workflow: 'upgrade', node: 'ctrl3' });
+  t.teardown(() => client.request('operation.cancel', { id }).then(() => undefined));
+  for (const verb of ['rotate', 'revoke'])
+    t.regex((await auth(verb, 'controller', 'spare', '--yes')).stderr, /\(upgrade\) is running[\s\S]*check-failed/);
+  t.deepEqual(await trials(key), accepted);
+  const forced = await auth('revoke', 'controller', 'spare', '--yes', '--i-understand', 'spare');
+  t.regex(forced.stderr, /does not run as an operation: the check no-operation-running is overridden/);
+  t.deepEqual([forced.code, await trials(key)], [0, refused]);
+});
+
+test('a revocation ends under the next leader if the first is killed in the middle', async (t) => {
+  t.timeout(180_000);
+  const { auth, controllers, startController, store } = await ready();
+  await auth('add', 'controller', 'stolen');
+  const key = copyOf(store.credsFile({ role: 'controller', name: 'stolen' }));
+  const unlock = await lockFolder();
+  const revoking = auth('revoke', 'controller', 'stolen');
+  await eventually(isRevoking, { what: 'the step of the command', timeoutMs: 60_000 });
+  const first = (await newest())?.runner ?? '';
+  await controllers[ids.indexOf(first)]?.kill();
+  unlock();
+  const { code, stdout, stderr } = await revoking;
+  controllers[ids.indexOf(first)] = await startController(first);
+  const record = await newest();
+  t.is(code, 0, stderr);
+  t.true(stdout.includes(`operation ${record?.id}`), stdout);
+  t.like(record, { state: 'done', title: 'revoke the key of stolen' });
+  t.not(record?.runner, first);
+  t.deepEqual(await trials(key), refused);
+});
+
+test('the operation of a killed command fails, cuts nobody off, and the command can be repeated', async (t) => {
+  t.timeout(180_000);
+  const { auth, credsOf, store } = await ready();
+  const old = copyOf(credsOf('ctrl3'));
+  const unlock = await lockFolder();
+  const command = await startQuorate(['auth', 'rotate', 'controller', 'ctrl3', '--dir', store.directory]);
+  await eventually(isRevoking, { what: 'the step of the command', timeoutMs: 60_000, show: command.logs });
+  await command.kill();
+  unlock();
+  await eventually(async () => (await newest())?.state === 'failed', { what: 'its failure', timeoutMs: 60_000 });
+  t.regex((await newest())?.error?.message ?? '', /the command has not reported/);
+  t.deepEqual(await trials(old), accepted);
+  t.is((await auth('rotate', 'controller', 'ctrl3')).code, 0);
+  t.deepEqual([await trials(old), await trials(credsOf('ctrl3'))], [refused, accepted]);
+});
+
+test('of two voters that are revoked at the same time, one keeps its key, and writes go on', async (t) => {
+  t.timeout(180_000);
+  const { auth, client, credsOf } = await ready();
+  const { leader } = await client.request('members.list', {});
+  const targets = [leader, ids.find((id) => id !== leader) ?? ''];
+  const results = await Promise.all(targets.map((id) => auth('revoke', 'controller', id, '--yes')));
+  t.deepEqual(results.map(({ code }) => code).toSorted(), [0, 1], results.map(({ stderr }) => stderr).join());
+  for (const [at, id] of targets.entries())
+    t.deepEqual(await trials(credsOf(id)), results[at]?.code === 0 ? refused : accepted);
+  await t.notThrowsAsync(client.request('model.create', { kind: 'service', name: 'with-two-voters' }));
+});
