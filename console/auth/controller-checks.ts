@@ -5,7 +5,7 @@ import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../m
 import { spareVoters } from '../../messaging/health/voters.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
-import { plural } from '../../messaging/text/words.js';
+import { listed, plural } from '../../messaging/text/words.js';
 
 export interface KeyLoss {
   readonly id: string;
@@ -44,7 +44,16 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   const spare = spareVoters(configuration, (voter) => voter !== id && able.includes(voter));
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
-  return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, remedy)];
+  const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));
+  const before = unable.length === 0 ? '' : `Bring back or remove ${listed(unable)}, which the quorum lacks. `;
+  return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, before + remedy)];
+}
+
+export function isQuorumHeard(members: readonly NodeStatus[]): boolean {
+  const configuration = configurationOf(factsOf(members))?.configuration;
+  return (
+    configuration !== undefined && spareVoters(configuration, (id) => members.some(({ node }) => node === id)) >= 0
+  );
 }
 
 /**

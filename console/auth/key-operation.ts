@@ -15,6 +15,7 @@ import {
   revokeStepName,
 } from '../../messaging/schemas/operations.js';
 import { type Access, connectAs, flagsOf, registrar, withControllers } from './access.js';
+import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';
 import { type Applied, testedSentence } from './effect.js';
 
@@ -32,6 +33,8 @@ export async function planKeyOperation(
   const members = statuses.filter(({ state }) => state === 'member');
   if (members.length === 0) return 'no member of a cluster answers';
   if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
+  // With a quorum, the request waits for an election. Without one, that would only delay an emergency.
+  if (!isQuorumHeard(members)) return 'too few voters answer';
   const plan = await withControllers(access, (client) => client.request('operation.plan', parameters));
   if (!(plan instanceof QuorateError)) return plan;
   return plan.code === 'nats-refused'

@@ -331,7 +331,7 @@ test('a voter whose revocation has not reached its server yet does not count for
   store.save(withoutIdentity(before, 'controller', 'ctrl3', Date.now()));
   t.regex(
     (await auth('revoke', 'controller', 'ctrl2', '--dry-run')).stdout,
-    /Without ctrl2, the cluster has no quorum/,
+    /Without ctrl2, the cluster has no quorum.*\n +Bring back or remove ctrl3,/,
   );
 });
 
@@ -371,5 +371,6 @@ test('a key that a controller still needs is not taken, unless the operator insi
 
   t.is((await auth('revoke', 'controller', 'ctrl2', '--yes', '--i-understand', 'ctrl2')).code, 0);
   t.deepEqual(await trials(credsOf('ctrl2')), refused);
+  t.regex((await auth('revoke', 'controller', 'ctrl1', '--dry-run')).stdout, /not run as an operation: too few voters/);
   t.is((await auth('push')).code, 1, 'without a quorum, the keys that routers have replaced are not known');
 });
