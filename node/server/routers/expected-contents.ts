@@ -9,7 +9,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
 import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 import { PartIndex } from './part-index.js';
-import { inSlices } from './slices.js';
+import { inSlices, type Search } from './slices.js';
 
 /** A router's answer to the question what it holds. */
 export type ContentsReport = ModelReport | ModelSum;
@@ -35,7 +35,7 @@ class Shared {
     this.#digests = digests;
   }
 
-  static async of(entities: Iterable<Entity>, digests: EntityDigests): Promise<Shared> {
+  static async of(entities: Search, digests: EntityDigests): Promise<Shared> {
     const shared = new Shared(digests);
     await inSlices(entities, (entity) => shared.#entities.push(entity));
     return shared;

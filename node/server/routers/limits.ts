@@ -17,6 +17,8 @@ export const serviceLimits = {
   modelsKeptMax: 3,
   /** Entities read or encoded before other work gets its turn. */
   sliceEntities: 500,
+  /** Entities that a search passes over before other work gets its turn. */
+  sliceSkipped: 10_000,
   /** Attempts to build a model whose history changes meanwhile. */
   buildAttemptsMax: 3,
   /** Changes of one answer. */

@@ -13,7 +13,8 @@ import {
   selectionOf,
   selects,
 } from '../../../messaging/selection.js';
-import { inSlices } from './slices.js';
+import { serviceLimits as limits } from './limits.js';
+import { inSlices, type Search } from './slices.js';
 
 export interface PartOfRouter {
   readonly self: Entity;
@@ -70,14 +71,19 @@ export class PartIndex {
     return { self, policies: policies.sort((one, other) => (one.id < other.id ? -1 : 1)) };
   }
 
-  /** The policies with the services and identities that they join, each once. They are found while the caller iterates. */
-  *joinedBy(policies: readonly Entity[]): Generator<Entity> {
+  /** The policies with the services and identities that they join, each once. */
+  *joinedBy(policies: readonly Entity[]): Search {
     yield* policies;
     const found = new Set<Entity>();
+    let skipped = 0;
     for (const policy of policies) {
       for (const side of ['serviceRoles', 'identityRoles'] as const) {
         for (const entity of this.#selected(policy, side, this.#sides[side])) {
-          if (found.has(entity)) continue;
+          if (entity === null || found.has(entity)) {
+            skipped += 1;
+            if (skipped % limits.sliceSkipped === 0) yield null;
+            continue;
+          }
           found.add(entity);
           yield entity;
         }
@@ -88,7 +94,8 @@ export class PartIndex {
   /** The configs of a part with their types, each once: those of its services, then the router's own. No group is empty. */
   configGroups({ self, policies }: PartOfRouter): readonly ConfigGroup[] {
     const key = `${policies.map(({ id }) => id).join(' ')}/`;
-    const servicesOf = (policy: Entity) => [...this.#selected(policy, 'serviceRoles', this.#servicesWithConfigs)];
+    const servicesOf = (policy: Entity) =>
+      [...this.#selected(policy, 'serviceRoles', this.#servicesWithConfigs)].filter((each) => each !== null);
     const joined = this.#joinedConfigs.get(key) ?? this.#configsOf(policies.flatMap(servicesOf));
     this.#joinedConfigs.set(key, joined);
     const own = new Set([...this.#configsOf([self])].filter((entity) => !joined.has(entity)));
@@ -106,8 +113,8 @@ export class PartIndex {
     return new Set([...configs, ...named('configType', configs.map(typeOfConfig))]);
   }
 
-  /** May name an entity several times. */
-  *#selected(policy: Entity, side: PolicySide, among: Kind): Generator<Entity> {
+  /** May name an entity several times. Yields null for each entity that was examined and is not selected. */
+  *#selected(policy: Entity, side: PolicySide, among: Kind): Generator<Entity | null> {
     const selection = selectionOf(policy, side);
     if (selection.all) return yield* among.all;
     for (const id of selection.ids) {
@@ -133,7 +140,7 @@ export class PartIndex {
   }
 }
 
-function* byAttributes({ byAttribute }: Kind, { semantic, attributes }: Selection): Generator<Entity> {
+function* byAttributes({ byAttribute }: Kind, { semantic, attributes }: Selection): Generator<Entity | null> {
   const groups = attributes.map((attribute) => byAttribute.get(attribute) ?? []);
   if (semantic === 'AnyOf') {
     for (const group of groups) yield* group;
@@ -142,7 +149,7 @@ function* byAttributes({ byAttribute }: Kind, { semantic, attributes }: Selectio
   const [smallest = []] = groups.sort((one, other) => one.length - other.length);
   for (const entity of smallest) {
     const held = attributesOf(entity);
-    if (attributes.every((attribute) => held.includes(attribute))) yield entity;
+    yield attributes.every((attribute) => held.includes(attribute)) ? entity : null;
   }
 }
 

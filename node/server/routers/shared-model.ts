@@ -12,7 +12,7 @@ import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import { copyModel } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import { PartIndex } from './part-index.js';
-import { weightOf } from './slices.js';
+import { type Search, weightOf } from './slices.js';
 
 export interface SharedModelOptions {
   readonly reader: RouterModelReader;
@@ -213,7 +213,7 @@ export class SharedModel {
   }
 
   /** Encodes items into pages, each within the limit of a reply. */
-  async #encode(entities: Iterable<Entity>): Promise<readonly Uint8Array[]> {
+  async #encode(entities: Search): Promise<readonly Uint8Array[]> {
     const { yieldTurn } = this.#options;
     const { replyBytesMax, sliceEntities } = this.#limits;
     const bodies: Uint8Array[] = [];
@@ -221,6 +221,10 @@ export class SharedModel {
     let bytes = 0;
     let inSlice = 0;
     for (const entity of entities) {
+      if (entity === null) {
+        await yieldTurn();
+        continue;
+      }
       const text = JSON.stringify(entity);
       const size = Buffer.byteLength(text) + 1;
       if (texts.length > 0 && bytes + size > replyBytesMax) {

@@ -8,13 +8,17 @@ export function weightOf(kind: string): number {
   return kind === 'config' || kind === 'configType' ? 50 : 1;
 }
 
-export async function inSlices(entities: Iterable<Entity>, work: (entity: Entity) => void): Promise<void> {
+/** Entities that are found while the caller iterates. Null asks the caller to end the slice, after a long search without a result. */
+export type Search = Iterable<Entity | null>;
+
+export async function inSlices(entities: Search, work: (entity: Entity) => void): Promise<void> {
   let weight = 0;
   for (const entity of entities) {
-    if (weight >= limits.sliceEntities) {
+    if (entity === null || weight >= limits.sliceEntities) {
       weight = 0;
       await nextTurn();
     }
+    if (entity === null) continue;
     work(entity);
     weight += weightOf(entity.kind);
   }

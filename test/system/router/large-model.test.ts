@@ -6,9 +6,9 @@ import { EntityDigests, ExpectedContents } from '../../../node/server/routers/ex
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { keyOf } from '../../../node/server/routers/part-index.js';
 
-const services = 10 * serviceLimits.sliceEntities;
+const services = 3 * serviceLimits.sliceSkipped;
 
-test('finding and summing the part of a router never reads the whole model in one turn', async (t) => {
+const sliced = test.macro(async (t, attributesAt: (at: number) => readonly string[]) => {
   const reads = { inTurn: 0, inTurnMax: 0 };
   const entityOf = (kind: string, id: string, spec: Entity['spec']): Entity => ({
     kind,
@@ -28,12 +28,18 @@ test('finding and summing the part of a router never reads the whole model in on
   const entities = [
     entityOf('router', 'r', {}),
     entityOf('policy', 'p', policy),
-    ...Array.from({ length: services }, (_, at) => entityOf('service', `s${at}`, { roleAttributes: ['a', 'b'] })),
+    ...Array.from({ length: services }, (_, at) =>
+      entityOf('service', `s${at}`, { roleAttributes: [...attributesAt(at)] }),
+    ),
   ];
   const expected = new ExpectedContents(new Map(entities.map((each) => [keyOf(each), each])), new EntityDigests());
   const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
   const matching = expected.matches({ id: 'r', scope: 'own', protocolVersion: 6 }, { position, entitiesSum: '0' });
   while ((await Promise.race([matching, nextTurn()])) === undefined) reads.inTurn = 0;
   t.false(await matching);
-  t.true(reads.inTurnMax > 0 && reads.inTurnMax < services, `${reads.inTurnMax} reads in one turn`);
+  t.true(reads.inTurnMax > 0 && reads.inTurnMax < services / 2, `${reads.inTurnMax} reads in one turn`);
 });
+
+test('finding and summing the part of a router never reads the whole model in one turn', sliced, () => ['a', 'b']);
+
+test('a search that finds nothing is cut into slices too', sliced, (at) => [at % 2 === 0 ? 'a' : 'b']);
