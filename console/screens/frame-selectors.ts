@@ -3,7 +3,7 @@ import { insecurityOf } from '../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { type Binding, keysIn } from '../keys.js';
 import { operationTitle } from '../presentation/workflow-names.js';
-import { mendCommands } from '../state/actions/quick-fixes.js';
+import { quickFixCommands } from '../state/actions/quick-fixes.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
 import { paletteCommands } from '../state/input/overlay-input.js';
@@ -76,7 +76,7 @@ function footerBindings(state: State): readonly Binding[] {
 function worksNow(state: State, { action, keys }: Binding): boolean {
   // In a dialog, some keys work only in certain phases, so try them on the present state.
   if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
-  if (action === 'mend') return mendCommands(state).length > 0;
+  if (action === 'mend') return quickFixCommands(state).length > 0;
   const list = listOf(state);
   if (list !== null && ['enter', 'mark', 'actions', 'edit'].includes(action))
     return shownRows(state, list).rows.length > 0;

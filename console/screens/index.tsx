@@ -7,7 +7,7 @@ import { judgeHealth } from '../../messaging/health/judge.js';
 import { keyFor } from '../keys.js';
 import { cut, wrap } from '../presentation/text.js';
 import { barredBy, withheldBy } from '../state/actions/offers.js';
-import { mendsOf } from '../state/actions/quick-fixes.js';
+import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { kindsOf } from '../state/data/model-data.js';
 import { contextsOf } from '../state/input/keys.js';
 import { paletteCommands } from '../state/input/overlay-input.js';
@@ -134,7 +134,7 @@ function Screen({ state }: { readonly state: State }) {
     case 'operation':
       return <OperationScreen records={state} id={place.id} />;
     case 'attention':
-      return <Attention mends={mendsOf(state)} />;
+      return <Attention quickFixes={quickFixesOf(state)} />;
     case 'new-controller':
       return <NewController facts={state} replaces={place.replaces} />;
     case 'metrics':

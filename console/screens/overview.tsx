@@ -3,7 +3,7 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messaging/health/members.js';
 import { isRejecting } from '../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
-import type { Mend } from '../state/actions/quick-fixes.js';
+import type { QuickFix } from '../state/actions/quick-fixes.js';
 import type { LastIncident } from '../state/data/history.js';
 import { newest, slots } from '../state/data/series.js';
 import { type OverviewLayout, reasonTexts } from '../state/layout.js';
@@ -11,7 +11,7 @@ import { staleAfterMs } from '../state/limits.js';
 import type { ShownList } from '../state/lists/shown-list.js';
 import type { EventData, Facts, RouterData, View } from '../state/state.js';
 import { glyphs } from '../theme.js';
-import { mendSpans } from './attention.js';
+import { quickFixSpans } from './attention.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { justify, Line, type Span, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
@@ -25,7 +25,7 @@ type PanelName = View['panel'];
 
 export interface OverviewData {
   readonly layout: OverviewLayout;
-  readonly mends: readonly Mend[];
+  readonly quickFixes: readonly QuickFix[];
   readonly lists: Readonly<Record<PanelName, ShownList>>;
   /** The panel with the cursor. */
   readonly panel: PanelName;
@@ -57,7 +57,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   );
   return (
     <Box flexDirection="column">
-      <Reasons mends={data.mends} layout={layout} />
+      <Reasons quickFixes={data.quickFixes} layout={layout} />
       <Box gap={gapColumns}>
         {panel('members', membersWidth, layout.membersHeight)}
         {layout.ratesPanel && !spoken ? (
@@ -119,13 +119,19 @@ function Panel({ name, list, info, active, width, height, titles }: PanelProps) 
 /** Wide enough that nothing is cut for screen readers. */
 const spokenWidth = 1_000;
 
-function Reasons({ mends, layout }: { readonly mends: readonly Mend[]; readonly layout: OverviewLayout }) {
+function Reasons({
+  quickFixes,
+  layout,
+}: {
+  readonly quickFixes: readonly QuickFix[];
+  readonly layout: OverviewLayout;
+}) {
   const viewport = useViewport();
   const spoken = useIsScreenReaderEnabled();
   const width = spoken ? spokenWidth : viewport.width;
   if (layout.reasons === 0) return null;
-  const hidden = mends.length - layout.reasons;
-  const texts = mends.slice(0, layout.reasons).flatMap((mend) => reasonLines(viewport, mend, width));
+  const hidden = quickFixes.length - layout.reasons;
+  const texts = quickFixes.slice(0, layout.reasons).flatMap((quickFix) => reasonLines(viewport, quickFix, width));
   const more: Spans[] =
     hidden === 0
       ? []
@@ -140,7 +146,7 @@ function Reasons({ mends, layout }: { readonly mends: readonly Mend[]; readonly 
   return <Lines lines={lines} width={width} height={lines.length} />;
 }
 
-function reasonLines(viewport: Viewport, { reason, number }: Mend, width: number): readonly Spans[] {
+function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: number): readonly Spans[] {
   const { sentence, remedy } = reasonTexts(reason, width);
   const tone = reason.level === 'info' ? 'plain' : reason.level;
   return [
@@ -150,7 +156,7 @@ function reasonLines(viewport: Viewport, { reason, number }: Mend, width: number
         { text: ` ${glyphs[reason.level]} `, tone: reason.level },
         { text, tone },
       ];
-      return justify(first, mendSpans(viewport, number), width);
+      return justify(first, quickFixSpans(viewport, number), width);
     }),
     ...remedy.map((text): Spans => [{ text: `   ${text}`, tone: 'dim' }]),
   ];

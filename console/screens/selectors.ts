@@ -1,7 +1,7 @@
 /** Selects from the state what the screens with lists, the overview and the menus show. */
 import { formatPosition, type Position } from '../../messaging/position.js';
 import { changeText } from '../presentation/past-changes.js';
-import { mendsOf } from '../state/actions/quick-fixes.js';
+import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { findCommand } from '../state/commands/index.js';
 import { lastIncidentOf, rowOfIncident } from '../state/data/history.js';
 import { type DetailedList, detailsRows, isDetailed, listRows, overviewLayoutOf } from '../state/layout.js';
@@ -33,7 +33,7 @@ export function paneOf(state: State, name: ListName): Pane {
 export function overviewOf(state: State): OverviewData {
   return {
     layout: overviewLayoutOf(state),
-    mends: mendsOf(state),
+    quickFixes: quickFixesOf(state),
     lists: {
       members: shownList(state, 'overview.members'),
       routers: shownList(state, 'overview.routers'),

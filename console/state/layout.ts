@@ -124,13 +124,13 @@ function schedulesRows(state: State): number {
 /** A reason on the overview, wrapped like the passing message. */
 export function reasonTexts({ sentence, remedy }: Reason, columns: number): FlashLines {
   return {
-    sentence: wrap(sentence, columns - flashIndent - mendKeyWidth),
+    sentence: wrap(sentence, columns - flashIndent - quickFixKeyWidth),
     remedy: wrap(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
   };
 }
 
 /** Room for the key of the fix, such as ` m1 `. */
-const mendKeyWidth = 5;
+const quickFixKeyWidth = 5;
 
 export interface OverviewCounts {
   /** Rows of each reason, worst first. */

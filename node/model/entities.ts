@@ -5,7 +5,7 @@ import { tagsMax } from '../../messaging/kinds/labels.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
 import { brokenConfigRule, changedFixedField } from './config-rules.js';
-import { merge, ownValue } from './history.js';
+import { merge, ownValue } from './entity-history.js';
 import { invariant } from './invariant.js';
 import { byCodeUnit, type ChangeRow, type EntityReference, type EntityStore } from './store.js';
 

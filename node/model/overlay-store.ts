@@ -7,7 +7,7 @@ import type { EntityReference, EntityStore } from './store.js';
 
 type Base = Omit<EntityStore, 'insert' | 'replace' | 'delete'>;
 
-export class Trial implements EntityStore {
+export class OverlayStore implements EntityStore {
   readonly #base: Base;
   /** Undefined for an entity that was deleted. */
   readonly #tried = new Map<string, Entity | undefined>();

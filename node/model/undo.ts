@@ -5,7 +5,7 @@
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { EntityCommand, Expectation, Stamp } from './commands.js';
-import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched } from './history.js';
+import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched } from './entity-history.js';
 import type { ChangeRow } from './store.js';
 
 /**

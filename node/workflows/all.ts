@@ -7,9 +7,9 @@ import type {
   WorkflowParameters,
 } from '../../messaging/index.js';
 import { adopt } from './adopt.js';
-import { beginnings } from './beginnings.js';
 import type { ParametersOf, Workflow } from './definition.js';
 import { join } from './join.js';
+import { leaderlessWorkflows } from './leaderless.js';
 import { migrate } from './migrate.js';
 import { remove } from './remove.js';
 import { replace } from './replace.js';
@@ -37,7 +37,10 @@ export const workflows: { readonly [Name in WorkflowName]: Workflow<ParametersOf
   'rotate-key': rotateKey,
 };
 
-const known: { readonly [Name in OperationParameters['workflow']]: Workflow } = { ...workflows, ...beginnings };
+const known: { readonly [Name in OperationParameters['workflow']]: Workflow } = {
+  ...workflows,
+  ...leaderlessWorkflows,
+};
 
 export function workflowOf(parameters: WorkflowParameters): Workflow<WorkflowParameters>;
 export function workflowOf(parameters: OperationParameters): Workflow;

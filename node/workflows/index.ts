@@ -6,7 +6,6 @@
  */
 export * from './actions.js';
 export * from './all.js';
-export * from './beginnings.js';
 export type { Check } from './checks/index.js';
 export * from './definition.js';
 export * from './engine/control.js';
@@ -14,3 +13,4 @@ export * from './engine/index.js';
 export { evaluate } from './engine/plan.js';
 export * from './facts.js';
 export * from './impact.js';
+export * from './leaderless.js';

@@ -8,7 +8,7 @@ import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
 import type { State } from '../state.js';
 
-export interface Mend {
+export interface QuickFix {
   readonly reason: Reason;
   /** Id of a command; null: the console cannot help with this reason. */
   readonly command: string | null;
@@ -17,7 +17,7 @@ export interface Mend {
 }
 
 /** Number of commands that get a digit key in the menu. */
-export const mendsMax = 9;
+export const quickFixesMax = 9;
 
 /** Reasons from the cluster's health, changes that routers reject, and operations that are running or have failed. */
 export function reasonsOf(state: State): readonly Reason[] {
@@ -29,18 +29,19 @@ export function reasonsOf(state: State): readonly Reason[] {
 }
 
 /** Remedies in the order of the reasons, worst first. */
-export function mendsOf(state: State): readonly Mend[] {
+export function quickFixesOf(state: State): readonly QuickFix[] {
   const numbers = new Map<string, number>();
   return reasonsOf(state).map((reason) => {
     const command = commandFor(state, reason);
-    if (command !== null && !numbers.has(command) && numbers.size < mendsMax) numbers.set(command, numbers.size + 1);
+    if (command !== null && !numbers.has(command) && numbers.size < quickFixesMax)
+      numbers.set(command, numbers.size + 1);
     return { reason, command, number: command === null ? null : (numbers.get(command) ?? null) };
   });
 }
 
 /** The commands in the menu of `m`, ordered by number. */
-export function mendCommands(state: State): readonly string[] {
-  const commands = mendsOf(state).flatMap(({ command, number }) =>
+export function quickFixCommands(state: State): readonly string[] {
+  const commands = quickFixesOf(state).flatMap(({ command, number }) =>
     command === null || number === null ? [] : [command],
   );
   return [...new Set(commands)];

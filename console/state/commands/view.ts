@@ -1,6 +1,6 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
 import { type ThemeName, themeNames } from '../../theme.js';
-import { mendCommands } from '../actions/quick-fixes.js';
+import { quickFixCommands } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
 import { flashed, listOf } from '../input/navigation.js';
 import { columnsOf } from '../lists/rows.js';
@@ -40,7 +40,7 @@ export function viewCommands(state: State): readonly Command[] {
       'freeze resume',
       togglePause,
     ),
-    plain('mend', 'Show fixes', 'repair fix alarms', openMends),
+    plain('mend', 'Show fixes', 'repair fix alarms', openQuickFixes),
     plain('quit', 'Quit', 'exit q leave', (now) => [now, [{ type: 'quit' }]]),
   ];
   if (list !== null) {
@@ -82,8 +82,8 @@ function setSort(state: State, column: string): State {
 }
 
 /** Opens the menu of remedies, numbered as on the overview. */
-export function openMends(state: State): Step<State> {
-  const commands = mendCommands(state);
+export function openQuickFixes(state: State): Step<State> {
+  const commands = quickFixCommands(state);
   if (commands.length === 0) return flashed(state, 'info', 'There is nothing to fix.');
   const items = commands.map((command, at) => ({ command, digit: at + 1 }));
   return openMenu(state, 'Fixes', items);

@@ -3,7 +3,7 @@ import { type Action, type KeyContext, keyFor, keysIn } from '../../keys.js';
 import { byText } from '../../presentation/format.js';
 import { mayTypeUndo } from '../actions/undo.js';
 import { editHere, openChanges, openRollout, undoHere } from '../commands/model.js';
-import { applyFilter, openMends, setFilter, togglePause } from '../commands/view.js';
+import { applyFilter, openQuickFixes, setFilter, togglePause } from '../commands/view.js';
 import { windowsMinutes } from '../data/metrics.js';
 import { chooseKind, kindsOf } from '../data/model-data.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
@@ -145,7 +145,7 @@ function onScreen(state: State, action: Action | null): Step<State> {
     case 'actions':
       return openActions(state);
     case 'mend':
-      return openMends(state);
+      return openQuickFixes(state);
     case 'edit':
       return editHere(state);
     case 'changes':

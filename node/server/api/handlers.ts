@@ -35,7 +35,7 @@ import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { RouterService } from '../routers/index.js';
-import type { Founding } from '../start/bootstrap-expect.js';
+import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';
@@ -61,7 +61,7 @@ export interface HandlerParts {
   readonly history: History;
   readonly recentMetrics: RecentMetrics;
   readonly downloads: SnapshotDownloads;
-  readonly founding: Pick<Founding, 'overruleSigns'>;
+  readonly bootstrapper: Pick<Bootstrapper, 'overruleSigns'>;
   readonly watches: Pick<Watches, 'lostPast'>;
 }
 
@@ -268,7 +268,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 
     'cluster.bootstrap': () => {
-      parts.founding.overruleSigns();
+      parts.bootstrapper.overruleSigns();
       return {};
     },
 

@@ -7,7 +7,7 @@ import type { PeerVerb } from '../../member/transport/index.js';
 import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../member/transport/peer-messages.js';
 import type { History } from '../history/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
-import { type Founding, promiseAskSchema } from '../start/bootstrap-expect.js';
+import { type Bootstrapper, promiseAskSchema } from '../start/bootstrap-expect.js';
 import type { Candidate } from '../start/candidate.js';
 import { clusterPlanSchema } from '../start/cluster-plan.js';
 import type { Recovery } from '../start/recovery.js';
@@ -15,7 +15,7 @@ import type { Recovery } from '../start/recovery.js';
 /** The parts of a controller that answer other controllers. */
 export interface PeerParts {
   readonly candidate: Pick<Candidate, 'probe' | 'membership' | 'prepare' | 'comeBack' | 'release'>;
-  readonly founding: Founding;
+  readonly bootstrapper: Bootstrapper;
   readonly recovery: Recovery;
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
@@ -43,8 +43,8 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'candidate.release': ({ candidate }, { read }) => candidate.release(read(prepareSchema).clusterId),
   'member.return': ({ candidate }, { from, read }) => candidate.comeBack(read(prepareSchema), from),
   'membership.ask': ({ candidate }) => candidate.membership(),
-  'bootstrap.promise': ({ founding }, { from, read }) => founding.promise(from, read(promiseAskSchema)),
-  'bootstrap.begin': ({ founding }, { from, read }) => founding.begin(from, read(clusterPlanSchema)),
+  'bootstrap.promise': ({ bootstrapper }, { from, read }) => bootstrapper.promise(from, read(promiseAskSchema)),
+  'bootstrap.begin': ({ bootstrapper }, { from, read }) => bootstrapper.begin(from, read(clusterPlanSchema)),
   'recovery.claim': ({ recovery }, { from }) => {
     recovery.promise(from);
     return new Uint8Array();

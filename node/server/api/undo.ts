@@ -24,9 +24,9 @@ import {
   type ModelStore,
   type NetChange,
   netChanges,
+  OverlayStore,
   positionOfRow,
   type Stamp,
-  Trial,
 } from '../../model/index.js';
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
@@ -72,7 +72,7 @@ export async function planUndo(
   const nets = netChanges(rows, await changeBefore(store, rows));
   const later = new LaterChanges(store, nets);
   await later.readPast();
-  const trial = new Trial(store);
+  const overlay = new OverlayStore(store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
   const counts = new Counts();
   const room = new AnswerRoom();
@@ -87,7 +87,7 @@ export async function planUndo(
       continue;
     }
     // Read both in one turn, so that the command expects an entity whose last change was judged here.
-    const [since, now] = [later.of(net), trial.get(kind, id)];
+    const [since, now] = [later.of(net), overlay.get(kind, id)];
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
       const shown = cause === undefined ? {} : { later: pastChange(metaOf(store), cause, []) };
@@ -104,12 +104,12 @@ export async function planUndo(
       hinder(() => changedSince(since, metaOf(store)), since);
     try {
       // The type may have been replaced since the data was valid.
-      if (needsSchemaCheck(command)) command = await schemas.checked(trial, command);
+      if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command);
     } catch (error) {
       hinder(() => toQuorateError(error));
       continue;
     }
-    const tried = applyEntityCommand(trial, command);
+    const tried = applyEntityCommand(overlay, command);
     if (!tried.ok) hinder(() => refusedWith(tried));
     const type = changeTypeOf[command.type];
     counts.add(type, kind);

@@ -86,7 +86,7 @@ export class Controller {
         this.#sayWhatItWaitsFor();
         break;
       case 'bootstrap':
-        if (await bootstrap(this.#context, this.#parts.founding)) {
+        if (await bootstrap(this.#context, this.#parts.bootstrapper)) {
           this.#startMember();
           // A single voter need not wait for an election timeout.
           this.#replica.member?.campaign();
@@ -96,12 +96,12 @@ export class Controller {
         }
         break;
       case 'restore':
-        await beginOnSnapshot(this.#context, this.#parts.founding);
+        await beginOnSnapshot(this.#context, this.#parts.bootstrapper);
         this.#startMember();
         this.#replica.member?.campaign();
         break;
       case 'begin-standalone':
-        await beginStandalone(this.#context, this.#parts.founding);
+        await beginStandalone(this.#context, this.#parts.bootstrapper);
         this.#startStandalone();
         break;
       case 'start-standalone':
@@ -113,7 +113,7 @@ export class Controller {
         this.#startMember();
         break;
     }
-    if (this.#state.now === 'blank' || this.#state.now === 'member') this.#parts.founding.start();
+    if (this.#state.now === 'blank' || this.#state.now === 'member') this.#parts.bootstrapper.start();
     this.#parts.api.start(this.#parts.handlers);
     void this.#parts.backups?.start();
     this.#context.events.started(this.#parts.history.lastRun);
@@ -126,7 +126,7 @@ export class Controller {
     const { nodeId } = this.#context.config;
     this.#context.events.cluster('controller.stopped', { peers: [{ id: nodeId }], message: `${nodeId} was stopped` });
     this.#parts.backups?.stop();
-    this.#parts.founding.stop();
+    this.#parts.bootstrapper.stop();
     await this.handOver();
     this.#services.setLeading(false);
     this.#status.now();
@@ -175,7 +175,7 @@ export class Controller {
     this.#status.now();
   }
 
-  /** Starts the member again, in a life later than the one that an earlier process with a wrong clock has left behind. */
+  /** Starts the member again, with an incarnation higher than the one that an earlier process with a wrong clock has left behind. */
   #renewIncarnation(): void {
     const { storage, log } = this.#context;
     if (this.#replica.member === undefined) return;

@@ -70,7 +70,7 @@ export class Report {
         generation: state.generation(),
         replica: state.hasModel ? replica.current : undefined,
         log: state.isLeftBehind ? undefined : replica.current?.status(),
-        holdings: watches.holdings,
+        logExtents: watches.logExtents,
         publishedIndex: events.publishedIndex,
         routers: services.routers?.presence() ?? { online: 0, known: 0 },
         counters,

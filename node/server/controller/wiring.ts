@@ -11,8 +11,8 @@ import { RecentMetrics } from '../history/recent-metrics.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
 import { RestoreFiles } from '../operations/restore-files.js';
 import { LocalReplica } from '../replica/local-replica.js';
-import { Founding } from '../start/bootstrap-expect.js';
-import { Seat } from '../start/bootstrap-lock.js';
+import { Bootstrapper } from '../start/bootstrap-expect.js';
+import { BootstrapLock } from '../start/bootstrap-lock.js';
 import { Candidate } from '../start/candidate.js';
 import type { ClusterPlan } from '../start/cluster-plan.js';
 import { EarlierCluster } from '../start/earlier-cluster.js';
@@ -48,9 +48,9 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const report = new Report(context, { watches, replica, snapshotServer, backups, api, services });
   const candidate = new Candidate(context, { credentials: watches.credentials, replica, services });
-  const seat = new Seat(context, { report });
+  const bootstrapLock = new BootstrapLock(context, { report });
   const earlier = new EarlierCluster(context, { board });
-  const founding = new Founding(context, { seat, earlier, board, report, replica, adopt: begin });
+  const bootstrapper = new Bootstrapper(context, { bootstrapLock, earlier, board, report, replica, adopt: begin });
   const recovery = new Recovery(context, { report, pause, resume });
   const parts = {
     watches,
@@ -65,7 +65,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     services,
     report,
     candidate,
-    founding,
+    bootstrapper,
     recovery,
   };
   log.describe(() => ({ term: replica.member?.core.term }));

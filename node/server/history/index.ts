@@ -19,8 +19,8 @@ import type { Context } from '../context/index.js';
 import type { Reading } from '../limits/answers.js';
 import type { LastRun } from '../publish/events.js';
 import type { StatusBoard } from '../watch/status-board.js';
-import { HistoryExchange } from './exchange.js';
 import { readPage } from './page.js';
+import { HistorySync } from './sync.js';
 
 export const historyLimitsDefault: HistoryLimits = { keepMs: 30 * 24 * 3_600_000, eventsMax: 100_000 };
 
@@ -47,7 +47,7 @@ const noteRunningEveryMs = 2_000;
 export class History {
   readonly #context: Context;
   readonly #limits: HistoryLimits;
-  readonly #exchange: HistoryExchange;
+  readonly #sync: HistorySync;
   readonly #subscriptions: Subscription[] = [];
   readonly #stopTimers: (() => void)[] = [];
   #store: HistoryStore | undefined;
@@ -61,7 +61,7 @@ export class History {
   constructor(context: Context, { board }: HistoryParts) {
     this.#context = context;
     this.#limits = context.config.history ?? historyLimitsDefault;
-    this.#exchange = new HistoryExchange(context, {
+    this.#sync = new HistorySync(context, {
       board,
       store: () => this.#store,
       keep: (text) => this.keep(text),
@@ -88,11 +88,11 @@ export class History {
       clock.every(writeEveryMs, () => this.#write()),
       clock.every(pruneEveryMs, () => this.#prune()),
     );
-    this.#exchange.start();
+    this.#sync.start();
   }
 
   stop(): void {
-    this.#exchange.stop();
+    this.#sync.stop();
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     for (const stop of this.#stopTimers) stop();
     while (this.#write());
@@ -109,7 +109,7 @@ export class History {
 
   /** After an interruption: others may have told what was not heard here. */
   connectionRestored(): void {
-    this.#exchange.askAgain();
+    this.#sync.askAgain();
   }
 
   /** Keeps an event, given as the JSON that was published. */
@@ -134,7 +134,7 @@ export class History {
 
   /** A page for another controller that missed something. */
   answerPeer(body: Uint8Array): Uint8Array {
-    return this.#exchange.answer(body);
+    return this.#sync.answer(body);
   }
 
   #noteRun(state: 'running' | 'stopped'): void {

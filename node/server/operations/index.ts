@@ -82,7 +82,7 @@ export class OperationService {
 
   async resume(id: string, { requestId, from, origin }: RequestContext): Promise<Operation> {
     await readBarrier(this.#parts.replica);
-    return this.#engine.letGoOn(id, { requestId, requestedBy: from, origin });
+    return this.#engine.resumeOperation(id, { requestId, requestedBy: from, origin });
   }
 
   /** Resolves to the present record. @throws QuorateError `not-found` unless the sender has started this operation. */
@@ -124,6 +124,6 @@ export class OperationService {
   stop(): void {
     this.#context.signals.off('applied', this.#applied);
     this.#cancelResume?.();
-    void this.#engine.letGo();
+    void this.#engine.stop();
   }
 }

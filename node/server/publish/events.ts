@@ -25,7 +25,7 @@ import type { RouterServiceEvent } from '../routers/index.js';
 type CommonField = 'v' | 'event_src_id' | 'timestamp' | 'event_id' | 'timeline';
 type MadeHere = CommonField | 'namespace';
 
-/** The end of this controller's life before this one. */
+/** The end of this controller's previous run. */
 export interface LastRun {
   /** Milliseconds since 1970. */
   readonly endedAt: number;
@@ -149,7 +149,7 @@ export class EventPublisher {
     this.#publish({ ...this.#common(), ...event });
   }
 
-  /** This controller has started; `last` is the end of its life before. */
+  /** This controller has started; `last` is the end of its previous run. */
   started(last: LastRun | null): void {
     const { nodeId, clock } = this.#options;
     const downMs = last === null ? undefined : Math.max(0, clock.now() - last.endedAt);

@@ -35,7 +35,7 @@ export interface StatusSources {
   /** Status of the Raft log here, also after this controller was removed; undefined without a valid log. */
   readonly log: RaftStatus | null | undefined;
   /** How much of the log this controller holds, and what silent members last reported. */
-  readonly holdings: {
+  readonly logExtents: {
     own(raft: RaftStatus): NodeStatus['held'];
     silent(own: Pick<NodeStatus, 'node' | 'clusterId' | 'logTimeline'>): NodeStatus['silent'];
   };
@@ -55,7 +55,7 @@ export interface StatusSources {
 }
 
 export function buildStatus(sources: StatusSources, sequence: number): NodeStatus {
-  const { config, clock, storage, replica, holdings, log, logTimeline } = sources;
+  const { config, clock, storage, replica, logExtents, log, logTimeline } = sources;
   const raft = replica?.status() ?? null;
   const isDamaged = sources.state === 'damaged';
   const meta = storage.model.meta();
@@ -84,9 +84,9 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     sequence,
     position: meta?.position ?? null,
     logTimeline,
-    held: isDamaged || log == null ? null : holdings.own(log),
+    held: isDamaged || log == null ? null : logExtents.own(log),
     ...(meta !== undefined && storage.raft.notes().copiedIn === meta.position.timeline.id && { copied: true }),
-    silent: holdings.silent({ node: config.nodeId, clusterId, logTimeline }),
+    silent: logExtents.silent({ node: config.nodeId, clusterId, logTimeline }),
     raft: raft === null ? null : raftView(raft, replica?.appliedIndex ?? 0, sources.tickMs),
     // Do not read a damaged model again.
     members: isDamaged ? [] : storage.model.records('member').map(({ value }) => value),

@@ -10,7 +10,7 @@
  * one that has voted, so it must be called back by a leader like any member that lost its data. Nobody promises after a sign
  * of an earlier cluster: see `earlier-cluster.ts`.
  *
- * `--bootstrap` begins with one voter, so no quorum keeps two such controllers apart, but the seat of the leader does: see
+ * `--bootstrap` begins with one voter, so no quorum keeps two such controllers apart, but the bootstrap lock does: see
  * `bootstrap-lock.ts`. Founders take it too, so that nobody begins alone beside them.
  */
 import { randomUUID } from 'node:crypto';
@@ -24,14 +24,14 @@ import { createTimeline } from '../../member/start/timeline.js';
 import type { PeerVerb } from '../../member/transport/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
-import type { Seat } from './bootstrap-lock.js';
+import type { BootstrapLock } from './bootstrap-lock.js';
 import { type ClusterPlan, unusedPlan } from './cluster-plan.js';
 import type { EarlierCluster } from './earlier-cluster.js';
 
 export const promiseAskSchema = z.object({ clusterId: z.string().min(1).max(64) });
 
-export interface FoundingParts {
-  readonly seat: Pick<Seat, 'take' | 'hold' | 'release'>;
+export interface BootstrapperParts {
+  readonly bootstrapLock: Pick<BootstrapLock, 'take' | 'hold' | 'release'>;
   readonly earlier: EarlierCluster;
   readonly board: Pick<StatusBoard, 'all'>;
   readonly report: { status(): NodeStatus };
@@ -49,9 +49,9 @@ const askTimeoutMs = 2_000;
 /** Lifetime of a promise: a founder that needs longer has failed. */
 const promiseMs = 10_000;
 
-export class Founding {
+export class Bootstrapper {
   readonly #context: Context;
-  readonly #parts: FoundingParts;
+  readonly #parts: BootstrapperParts;
   #stopLooking: (() => void) | undefined;
   #working = false;
   #promised: { readonly by: string; readonly clusterId: string; readonly atMs: number } | undefined;
@@ -59,7 +59,7 @@ export class Founding {
   /** Whether this controller begins a cluster with itself as the only voter, or tries to. */
   #beginsAlone = false;
 
-  constructor(context: Context, parts: FoundingParts) {
+  constructor(context: Context, parts: BootstrapperParts) {
     this.#context = context;
     this.#parts = parts;
   }
@@ -130,9 +130,9 @@ export class Founding {
   /** Whether this controller may begin a cluster of one voter. @throws QuorateError `cluster-exists` */
   async agreeToBeginAlone(listen: () => Promise<void>): Promise<void> {
     const { nodeId } = this.#context;
-    const { seat } = this.#parts;
+    const { bootstrapLock } = this.#parts;
     this.#beginsAlone = true;
-    seat.take();
+    bootstrapLock.take();
     try {
       await listen();
       // The members of a cluster without a leader may have started while this controller listened.
@@ -145,9 +145,9 @@ export class Founding {
             details: { isMember: there.members.some(({ id }) => id === nodeId) },
           },
         );
-      await seat.hold();
+      await bootstrapLock.hold();
     } catch (error) {
-      seat.release();
+      bootstrapLock.release();
       this.#beginsAlone = false;
       throw error;
     }
@@ -173,7 +173,7 @@ export class Founding {
 
   async #gather(own: NodeStatus): Promise<void> {
     const { config, clock, client, nodeId, log } = this.#context;
-    const { seat, earlier, adopt } = this.#parts;
+    const { bootstrapLock, earlier, adopt } = this.#parts;
     const expected = config.bootstrapExpect;
     if (expected === undefined) return;
     earlier.report();
@@ -193,14 +193,14 @@ export class Founding {
       members: founders.map((status) => recordOf(status, addedAt)),
     };
     const others = founders.filter(({ node }) => node !== nodeId);
-    seat.take();
+    bootstrapLock.take();
     try {
-      await seat.hold();
+      await bootstrapLock.hold();
       await Promise.all(others.map(({ node }) => this.#ask(node, plan.clusterId)));
       if (earlier.sign !== undefined) throw new QuorateError('cluster-exists', earlier.sign);
       await adopt(plan);
     } catch (error) {
-      seat.release();
+      bootstrapLock.release();
       throw error;
     }
     log.info('began a new cluster', { clusterId: plan.clusterId, voters: plan.members.map(({ id }) => id) });

@@ -1,6 +1,6 @@
 /**
  * Keeps two controllers from beginning a cluster of one name at the same time. A controller that wants to begin one first takes
- * the seat of the leader: it subscribes to a request for the leader. Then it sends that request itself, on a connection that does
+ * the bootstrap lock: it subscribes to a request for the leader. Then it sends that request itself, on a connection that does
  * not hear its own messages, and begins only when the NATS server says that nobody else is subscribed.
  *
  * Of two controllers, the one that subscribed later finds the other one, because each asks after it has subscribed. So nothing
@@ -14,7 +14,7 @@ import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/
 import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';
 
-export interface SeatParts {
+export interface BootstrapLockParts {
   readonly report: { status(): NodeStatus };
 }
 
@@ -24,14 +24,14 @@ const askAgainMs = 50;
 const patienceMs = 30_000;
 const answerBytesMax = 1024 * 1024;
 
-export class Seat {
+export class BootstrapLock {
   readonly #context: Context;
-  readonly #parts: SeatParts;
+  readonly #parts: BootstrapLockParts;
   /** This connection does not hear its own messages. */
   readonly #connection: NatsConnection;
   #subscription: Subscription | undefined;
 
-  constructor(context: Context, parts: SeatParts) {
+  constructor(context: Context, parts: BootstrapLockParts) {
     this.#context = context;
     this.#parts = parts;
     this.#connection = context.connections.control;
@@ -54,7 +54,7 @@ export class Seat {
   }
 
   /**
-   * Waits until nobody else has the seat. Of two that want to begin, the one with the lower id does.
+   * Waits until nobody else holds the lock. Of two that want to begin, the one with the lower id does.
    * @throws QuorateError `cluster-exists`, `id-in-use`
    */
   async hold(): Promise<void> {

@@ -14,12 +14,12 @@ import type { ControllerConfig } from '../config.js';
 import type { Context } from '../context/index.js';
 import { idTakenOver } from '../watch/lost-past.js';
 import { isServed } from '../watch/rival-clusters.js';
-import type { Founding } from './bootstrap-expect.js';
+import type { Bootstrapper } from './bootstrap-expect.js';
 import { type ClusterPlan, isUnused } from './cluster-plan.js';
 import { inspectForRestore, stateFromFile } from './restore-beginning.js';
 
 /** Asks other controllers that want to begin a cluster. */
-type Founders = Pick<Founding, 'agreeToBeginAlone'>;
+type Founders = Pick<Bootstrapper, 'agreeToBeginAlone'>;
 
 /** How long a controller that wants to begin a cluster listens for one that is there already. */
 const listenMs = 500;
@@ -29,9 +29,9 @@ const listenMs = 500;
  * passes `--bootstrap` must bring it back all the same. It starts blank, and the leader fills it up.
  * @throws QuorateError `cluster-exists`
  */
-export async function bootstrap(context: Context, founding: Founders): Promise<boolean> {
+export async function bootstrap(context: Context, bootstrapper: Founders): Promise<boolean> {
   try {
-    await agreeToBegin(context, founding, '--bootstrap');
+    await agreeToBegin(context, bootstrapper, '--bootstrap');
   } catch (error) {
     if (error instanceof QuorateError && error.details?.['isMember'] === true) return false;
     throw error;
@@ -56,11 +56,11 @@ export async function beginCluster({ config, storage }: Context, plan: ClusterPl
 }
 
 /** @throws QuorateError `cluster-exists`, and whatever is wrong with the file */
-export async function beginOnSnapshot(context: Context, founding: Founders): Promise<void> {
+export async function beginOnSnapshot(context: Context, bootstrapper: Founders): Promise<void> {
   const { config, storage, log, clock } = context;
   // Check the file first, so that its faults are reported even if another cluster exists.
   const file = await inspectForRestore(storage, config.restoreFrom ?? '');
-  await agreeToBegin(context, founding, '--restore-from');
+  await agreeToBegin(context, bootstrapper, '--restore-from');
   const state = stateFromFile(file, config.cluster, describeSelf(context), {
     requestedBy: config.nodeId,
     origin: hostname(),
@@ -72,9 +72,9 @@ export async function beginOnSnapshot(context: Context, founding: Founders): Pro
 }
 
 /** @throws QuorateError `cluster-exists` */
-export async function beginStandalone(context: Context, founding: Founders): Promise<void> {
+export async function beginStandalone(context: Context, bootstrapper: Founders): Promise<void> {
   const { config, storage, log } = context;
-  await agreeToBegin(context, founding, '--standalone');
+  await agreeToBegin(context, bootstrapper, '--standalone');
   const clusterId = randomUUID();
   await storage.initialiseStandalone({
     identity: { clusterName: config.cluster, clusterId, nodeId: config.nodeId },
@@ -160,10 +160,10 @@ export async function listenForOthers(
 }
 
 /** Listens for an existing cluster, and for others that want to begin one now. @throws QuorateError `cluster-exists` */
-async function agreeToBegin(context: Context, founding: Founders, setting: string): Promise<void> {
+async function agreeToBegin(context: Context, bootstrapper: Founders, setting: string): Promise<void> {
   const remedy = `Start it without ${setting}, then join it: quorate members join ${context.config.nodeId}`;
   try {
-    await founding.agreeToBeginAlone(async () => {
+    await bootstrapper.agreeToBeginAlone(async () => {
       // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak later.
       const whole = new Promise<void>((resolve) => context.clock.after(listenMs, resolve));
       await Promise.all([listenForOthers(context, remedy), whole]);

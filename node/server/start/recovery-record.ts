@@ -7,8 +7,8 @@ import { formatPosition } from '../../../messaging/position.js';
 import { isMoreUpToDate, type KeptByRecovery, keptByRecovery, type RecoveryView } from '../../../messaging/recovery.js';
 import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
 import type { Begun } from '../../storage/index.js';
-import { beginningRecord } from '../../workflows/beginnings.js';
 import type { Requester } from '../../workflows/engine/control.js';
+import { beginningRecord } from '../../workflows/leaderless.js';
 
 export interface RecoveryRecordSources {
   readonly begun: Begun;

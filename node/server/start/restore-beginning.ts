@@ -14,8 +14,8 @@ import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { findKind } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { InitialState, SnapshotFile, Storage } from '../../storage/index.js';
-import { beginningRecord } from '../../workflows/beginnings.js';
 import type { Requester } from '../../workflows/engine/control.js';
+import { beginningRecord } from '../../workflows/leaderless.js';
 
 /** Reads the whole file and changes nothing. @throws QuorateError `snapshot-invalid` or `newer-schema` */
 export async function inspectForRestore(storage: Storage, path: string): Promise<SnapshotFile> {

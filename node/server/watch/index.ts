@@ -9,7 +9,7 @@ import type { Context } from '../context/index.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
 import { DiskNews } from './disk.js';
-import { Holdings } from './log-extent.js';
+import { LogExtents } from './log-extent.js';
 import { idTakenOver, LostPast } from './lost-past.js';
 import { ModelKeeper } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
@@ -26,7 +26,7 @@ export class Watches {
   readonly lostPast: LostPast;
   readonly disk: DiskNews;
   readonly directory: DataDirectoryWatch;
-  readonly holdings: Holdings;
+  readonly logExtents: LogExtents;
   readonly payload: PayloadWatch;
   readonly rivals: RivalClusters;
   readonly senders: SenderWatch;
@@ -45,7 +45,7 @@ export class Watches {
     this.lostPast = new LostPast(context);
     this.rivals = new RivalClusters(context);
     this.board = new StatusBoard(context, { senders: this.senders });
-    this.holdings = new Holdings(context, { board: this.board });
+    this.logExtents = new LogExtents(context, { board: this.board });
     for (const watch of [new TimelineWatch(context), new VersionWatch(context), this.rivals, new ModelKeeper(context)])
       this.board.onStatus((status) => watch.heard(status));
     context.signals.on('twinHeard', (status) => this.#heardTwin(status));

@@ -7,7 +7,7 @@ import type { RaftStatus } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from './status-board.js';
 
-export interface HoldingsParts {
+export interface LogExtentsParts {
   readonly board: Pick<StatusBoard, 'all'>;
 }
 
@@ -16,13 +16,13 @@ const silentAfterMs = 5_000;
 /** Bound on silent members; those with the newest logs are kept. */
 const silentMax = 16;
 
-export class Holdings {
+export class LogExtents {
   readonly #context: Context;
-  readonly #parts: HoldingsParts;
+  readonly #parts: LogExtentsParts;
   /** The last change, kept because reading it again may cost a large entity. */
   #lastChange: { readonly index: number; readonly at: number | null } = { index: 0, at: null };
 
-  constructor(context: Context, parts: HoldingsParts) {
+  constructor(context: Context, parts: LogExtentsParts) {
     this.#context = context;
     this.#parts = parts;
   }

@@ -13,7 +13,7 @@ export interface HeardStatus {
   readonly status: NodeStatus;
   /** Monotonic, milliseconds. */
   readonly heardAtMs: number;
-  /** Statuses of an earlier life that arrived after this one's. One may be late; two prove a second process. */
+  /** Statuses of an earlier incarnation that arrived after this one's. One may be late; two prove a second process. */
   readonly strays: number;
   /** Monotonic time of the last of them, in milliseconds. */
   readonly strayAtMs: number;
@@ -101,7 +101,7 @@ export class StatusBoard {
     const held = entry?.status;
     const now = this.#context.clock.monotonicMs();
     const hasEnded = entry !== undefined && now - entry.heardAtMs > endedAfterMs;
-    // A directory that was made blank counts its starts anew, so the start time tells which life is later.
+    // A directory that was made blank counts its starts anew, so the start time tells which incarnation is later.
     if (
       entry !== undefined &&
       !hasEnded &&

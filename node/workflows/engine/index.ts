@@ -1,7 +1,7 @@
 /**
  * Runs operations on the leader, one at a time. Every accepted operation ends either done and verified, or undone with a
  * reason, even if leaders change: a new leader resumes the operation of the previous one. The engine needs `Actions`, and
- * calls to `resume` and `letGo` when leadership begins and ends.
+ * calls to `resume` and `stop` when leadership begins and ends.
  */
 
 import { canonicalJson } from '../../../messaging/entity-hash.js';
@@ -17,10 +17,10 @@ import {
 import { isUnderWay, type OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
 import { workflowOf, workflows } from '../all.js';
-import { beginnings } from '../beginnings.js';
 import { type Check, cluster } from '../checks/index.js';
 import type { Workflow } from '../definition.js';
 import type { Facts } from '../facts.js';
+import { leaderlessWorkflows } from '../leaderless.js';
 import { pollIntervalMs } from '../steps/waits.js';
 import { judgeCancel, judgeResume, type Requester, resumed } from './control.js';
 import { handOn, isKnown } from './hand-on.js';
@@ -43,7 +43,7 @@ export class OperationEngine {
     private readonly actions: Actions,
     private readonly self: string,
     /** Workflows of this build. */
-    private readonly known: Partial<Record<string, Workflow>> = { ...workflows, ...beginnings },
+    private readonly known: Partial<Record<string, Workflow>> = { ...workflows, ...leaderlessWorkflows },
   ) {}
 
   /** Id of the operation that runs here. */
@@ -112,7 +112,7 @@ export class OperationEngine {
   }
 
   /** Call this when leadership is lost, and before stopping. Resolves when no operation runs here any more. */
-  async letGo(): Promise<void> {
+  async stop(): Promise<void> {
     this.driving?.stopper.abort();
     await this.driving?.ended;
   }
@@ -181,7 +181,7 @@ export class OperationEngine {
    * Resumes a failed operation, or drives one that has halted. With `by.requestId` a retry has no second effect.
    * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `operation-running`, `gate-closed`
    */
-  async letGoOn(id: string, by: Requester & { readonly requestId: string }): Promise<Operation> {
+  async resumeOperation(id: string, by: Requester & { readonly requestId: string }): Promise<Operation> {
     for (;;) {
       const record = this.recordOf(id);
       const verdict = judgeResume(this.workflowOf(record.operation), record.operation, by.requestId);

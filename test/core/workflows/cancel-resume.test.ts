@@ -14,7 +14,7 @@ const olga = { requestedBy: 'olga', origin: 'olga@ops1' };
 const five = ['a', 'b', 'c', 'd', 'e'];
 const cancel = (world: World) => world.ask((engine) => engine.cancel('operation-1', olga));
 const resume = (world: World, requestId = 'resume-1') =>
-  world.ask((engine) => engine.letGoOn('operation-1', { ...olga, requestId }));
+  world.ask((engine) => engine.resumeOperation('operation-1', { ...olga, requestId }));
 
 function worldFor(parameters: WorkflowParameters): World {
   const world = new World(five);
@@ -232,7 +232,7 @@ test('resume: refused while another operation runs, when it was cancelled, and b
   await t.throwsAsync(resume(world), { message: /no-operation-running/ });
   await world.ask((engine) => engine.cancel('operation-2', olga));
   t.is((await second).state, 'cancelled');
-  const again = world.ask((engine) => engine.letGoOn('operation-2', { ...olga, requestId: 'resume-2' }));
+  const again = world.ask((engine) => engine.resumeOperation('operation-2', { ...olga, requestId: 'resume-2' }));
   await t.throwsAsync(again, { message: /it was cancelled/ });
   world.store.deleteRecord('gate', 'operation-resume');
   await t.throwsAsync(resume(world), { message: /operation-resume is not enabled yet/ });
@@ -244,7 +244,7 @@ test('of a resumption and a start in one moment, the log takes one', async (t) =
   t.is((await world.run({ workflow: 'remove', node: 'c' })).state, 'failed');
   const { engine } = world.controller(world.leader ?? '');
   const both = Promise.allSettled([
-    engine.letGoOn('operation-1', { ...olga, requestId: 'resume-1' }),
+    engine.resumeOperation('operation-1', { ...olga, requestId: 'resume-1' }),
     engine.start({ workflow: 'demote', node: 'd' }, { ...olga, id: 'operation-2' }),
   ]);
   await world.clock.pass(2_000);

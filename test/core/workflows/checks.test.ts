@@ -1,8 +1,8 @@
 /** Each check, made to pass, to warn and to fail by the facts alone. */
 import test from 'ava';
 import { byCodeUnit } from '../../../node/model/index.js';
-import { beginnings } from '../../../node/workflows/beginnings.js';
 import { evaluate, workflows } from '../../../node/workflows/index.js';
+import { leaderlessWorkflows } from '../../../node/workflows/leaderless.js';
 import {
   all,
   aloneOf,
@@ -59,7 +59,7 @@ for (const name of Object.keys(all)) {
 }
 
 test('no name of a check, step or verification stands for two things', (t) => {
-  const parts = [...Object.values(workflows), ...Object.values(beginnings)].flatMap((workflow) => [
+  const parts = [...Object.values(workflows), ...Object.values(leaderlessWorkflows)].flatMap((workflow) => [
     ...workflow.checks.map(({ name, remedy }) => [name, remedy] as const),
     ...[...workflow.steps, ...workflow.verifications].map(
       // The same part may be about the new controller (NEW) or about the workflow's target (ID).

@@ -184,7 +184,7 @@ export class World {
   /** Turns the controller into a build that supports these protocol versions and workflows. */
   becomes(id: string, protocol: VersionRange, known: Partial<Record<string, Workflow>>): void {
     const controller = this.controller(id);
-    void controller.engine.letGo();
+    void controller.engine.stop();
     Object.assign(controller, { protocol, engine: new OperationEngine(this.actionsOf(id), id, known) });
     if (this.leader === id) controller.engine.resume();
   }
@@ -339,7 +339,7 @@ export class World {
     // Kept proposals are in the next leader's log, and are committed with the first entry of its term.
     this.inherited = inFlight === 'kept' ? pending.map(({ entry }) => entry) : [];
     this.lastIndex = this.position() + this.inherited.length;
-    if (old !== null) void this.controller(old).engine.letGo();
+    if (old !== null) void this.controller(old).engine.stop();
   }
 
   private elect(preferred?: string): void {

@@ -14,7 +14,7 @@ import type { Context } from '../../../node/server/context/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { buildStatus } from '../../../node/server/publish/status.js';
 import { Recovery } from '../../../node/server/start/recovery.js';
-import { Holdings } from '../../../node/server/watch/log-extent.js';
+import { LogExtents } from '../../../node/server/watch/log-extent.js';
 import { StatusBoard } from '../../../node/server/watch/status-board.js';
 import { TimelineWatch } from '../../../node/server/watch/timelines.js';
 import { fakeContext, type Given } from '../../support/context.js';
@@ -59,7 +59,7 @@ export class Office {
   readonly context: Context;
   readonly alarms: Alarms;
   readonly board: StatusBoard;
-  readonly #holdings: Holdings;
+  readonly #logExtents: LogExtents;
   #sequence = 0;
   #changePending = false;
 
@@ -89,7 +89,7 @@ export class Office {
       .on('statusChanged', () => this.changed());
     // The simulation feeds the board, which never subscribes.
     this.board = new StatusBoard(context, { senders: { mismatch: () => undefined } });
-    this.#holdings = new Holdings(context, { board: this.board });
+    this.#logExtents = new LogExtents(context, { board: this.board });
     this.#watch = new TimelineWatch(context);
     this.#recovery = new Recovery(context, {
       report: this,
@@ -171,7 +171,7 @@ export class Office {
         publishedIndex: 0,
         replica: state === 'member' ? member : undefined,
         log: state === 'member' ? member?.status() : undefined,
-        holdings: this.#holdings,
+        logExtents: this.#logExtents,
         routers: { online: 0, known: 0 },
         counters: {},
         alarms: this.alarms.list(),

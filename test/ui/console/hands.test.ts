@@ -3,7 +3,7 @@ import test from 'ava';
 import { remapped } from '../../../console/keys-file.js';
 import { operationTitle } from '../../../console/presentation/workflow-names.js';
 import { offersOf } from '../../../console/state/actions/offers.js';
-import { mendsOf } from '../../../console/state/actions/quick-fixes.js';
+import { quickFixesOf } from '../../../console/state/actions/quick-fixes.js';
 import { dialogOf } from '../../../console/state/actions/workflow.js';
 import { inColumns } from '../../../console/state/data/metrics.js';
 import { marksMax, operationFailedMs } from '../../../console/state/limits.js';
@@ -33,16 +33,16 @@ import { frameOf } from './frame.js';
 
 test('each reason for concern has the keys that mend it', (t) => {
   t.deepEqual(
-    mendsOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
+    quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
     ['member-silent: m1 actions n3', 'waits-to-join: m2 join n4', 'routers-offline: m3 routers offline'],
   );
   t.is(selectedRow(stateAfter(degradedState(), ...keys('m', '3')), 'routers')?.id, 'edge-fra-2');
   t.deepEqual(
-    mendsOf(noQuorumState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
+    quickFixesOf(noQuorumState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
     ['no-quorum: m1 actions n1', 'member-silent: m1 actions n1', 'member-silent: m2 actions n3'],
   );
   t.deepEqual(
-    mendsOf(cutOffState()).map(({ command }) => command),
+    quickFixesOf(cutOffState()).map(({ command }) => command),
     [null],
   );
 });
@@ -61,7 +61,7 @@ test('m and a number open the checks, and change nothing by themselves', (t) => 
 
 test('an operation that is under way, or failed lately, is among what needs attention', (t) => {
   const among = (operation: Operation, later = 0) =>
-    mendsOf(stateAfter(healthyState(), { type: 'operation', operation }, tick(startAt + 20_000 + later)))
+    quickFixesOf(stateAfter(healthyState(), { type: 'operation', operation }, tick(startAt + 20_000 + later)))
       .filter(({ reason }) => reason.operation !== undefined)
       .map(({ reason, command }) => `${reason.code}: ${command?.split(' ')[0]}`);
   t.deepEqual(among(runningJoin), ['operation-running: watch']);

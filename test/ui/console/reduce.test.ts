@@ -472,7 +472,7 @@ test('a refused start starts again with the checks', (t) => {
   const [asked, effects] = press(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   if (start?.verb !== 'operation.start') return t.fail();
-  const error = { code: 'check-failed', message: 'a check failed', remedy: 'Mend it.' };
+  const error = { code: 'check-failed', message: 'a check failed', remedy: 'QuickFix it.' };
   const [, again] = press(
     asked,
     { type: 'answer', verb: 'operation.start', request: start, outcome: { ok: false, error } },

@@ -1,6 +1,6 @@
 /** What routers have done with a change, on the screens; and the selection of entities by their tags. */
 import test from 'ava';
-import { mendsOf } from '../../../console/state/actions/quick-fixes.js';
+import { quickFixesOf } from '../../../console/state/actions/quick-fixes.js';
 import { rolloutRows } from '../../../console/state/lists/rollout-rows.js';
 import { shownRows } from '../../../console/state/lists/rows.js';
 import type { Message } from '../../../console/state/messages.js';
@@ -58,12 +58,12 @@ test('routers beyond those that the leader names are not shown as having applied
 
 test('a rejection needs attention, its fix is the undo of its change, and it ends with the report', (t) => {
   const state = rejectingState();
-  t.like(mendsOf(state)[0], { command: 'undo r18190@1', reason: { code: 'change-rejected', level: 'warn' } });
+  t.like(quickFixesOf(state)[0], { command: 'undo r18190@1', reason: { code: 'change-rejected', level: 'warn' } });
   const plan = { verb: 'model.plan-undo', params: { change: 'r18190@1', only: false } };
   t.like(requests(state, ...keys('m', '1')), [plan]);
   t.like(requests(following(state), ...keys('u')), [plan]);
   const cleared = stateAfter(state, { type: 'status', status: statusOf('n1', { sequence: 999 }) });
-  t.false(mendsOf(cleared).some(({ reason }) => reason.code === 'change-rejected'));
+  t.false(quickFixesOf(cleared).some(({ reason }) => reason.code === 'change-rejected'));
   t.false(requests(cleared, tick(state.now + 2_500)).some(({ verb }) => verb === 'routers.rejections'));
 });
 

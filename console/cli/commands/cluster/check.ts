@@ -109,7 +109,7 @@ export const checkNatsCommand = defineCommand({
     );
     const findings = judgeNats(facts);
     const wrong = findings.filter(({ outcome }) => outcome === 'fail').length;
-    const doubtful = findings.filter(({ outcome }) => outcome === 'warn').length;
+    const warnings = findings.filter(({ outcome }) => outcome === 'warn').length;
     if (out.json) {
       const servers = facts.servers.map(({ url, probe, connection: entered }) => {
         const value = probe.ok ? probe.value : null;
@@ -129,8 +129,8 @@ export const checkNatsCommand = defineCommand({
       const verdict =
         wrong > 0
           ? `${out.style('bad', '✖')} ${servers}: ${plural(wrong, 'problem')}`
-          : doubtful > 0
-            ? `${out.style('warn', '▲')} ${servers}: no problem, ${plural(doubtful, 'warning')}`
+          : warnings > 0
+            ? `${out.style('warn', '▲')} ${servers}: no problem, ${plural(warnings, 'warning')}`
             : `${out.style('good', '✔')} ${servers}: everything that ${role} ${name} needs works`;
       out.print([...findingLines(out, findings), '', verdict].join('\n'));
     }

@@ -11,7 +11,7 @@ export const understoodSettings = {
   ),
 } as const satisfies SettingTable;
 
-export interface Understood {
+export interface ConfirmFlags {
   readonly yes: boolean;
   readonly dryRun: boolean;
   readonly understood?: string | undefined;
@@ -25,7 +25,7 @@ export function inScriptOf({ workflow }: WorkflowParameters, word?: string): str
 /**
  * `word`: the text that the operator would have to type; undefined if it is not known yet. @throws QuorateError `not-confirmed`
  */
-export function refuseUnconfirmed(given: Understood, { workflow }: WorkflowParameters, word?: string): void {
+export function refuseUnconfirmed(given: ConfirmFlags, { workflow }: WorkflowParameters, word?: string): void {
   if (given.dryRun) return;
   const yes = given.yes && isDangerous(workflow);
   refuseUnnamed({ ...given, yes }, `start an operation that cannot be undone: ${workflow}`, word);

@@ -95,7 +95,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'an undo takes requests with a similar id along',
-    file: 'node/model/history.js',
+    file: 'node/model/entity-history.js',
     find: 'numberedUuid.exec(requestId)?.[1]',
     replace: '/^(.*)-\\d+$/.exec(requestId)?.[1]',
     why: 'Undoing `create-web-2` also undoes `create-web`.',

@@ -9,7 +9,7 @@ import type { HistoryStore } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface ExchangeParts {
+export interface HistorySyncParts {
   readonly board: Pick<StatusBoard, 'othersOf'>;
   readonly store: () => HistoryStore | undefined;
   readonly keep: (text: string) => void;
@@ -39,15 +39,15 @@ const pageBytesMax = 256 * 1024;
 /** Pause between pages, because the messages share a connection with log entries. */
 const pageEveryMs = 50;
 
-export class HistoryExchange {
+export class HistorySync {
   readonly #context: Context;
-  readonly #parts: ExchangeParts;
+  readonly #parts: HistorySyncParts;
   /** When each controller was last asked. One that was silent is forgotten, and asked as soon as it is heard again. */
   readonly #askedAtMs = new Map<string, number>();
   #asking = false;
   #stopTimer: (() => void) | undefined;
 
-  constructor(context: Context, parts: ExchangeParts) {
+  constructor(context: Context, parts: HistorySyncParts) {
     this.#context = context;
     this.#parts = parts;
   }

@@ -1,7 +1,7 @@
 /** Only one controller begins a cluster of its own, however slow the others are. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { Seat } from '../../../node/server/start/bootstrap-lock.js';
+import { BootstrapLock } from '../../../node/server/start/bootstrap-lock.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -17,25 +17,25 @@ function hurriedClock() {
   return { now: () => now, monotonicMs: () => now, after, every: () => () => undefined };
 }
 
-test('the seat of the leader belongs to one controller', async (t) => {
+test('the bootstrap lock belongs to one controller', async (t) => {
   const nats = await startNatsServer();
   const connect = async (name: string) => {
     const connection = await openConnection({ servers: [nats.url], name, noEcho: true });
     t.teardown(() => connection.close());
     return connection;
   };
-  const seatOf = async (nodeId: string) => {
+  const lockOf = async (nodeId: string) => {
     const connection = await connect(nodeId);
     const context = fakeContext({ cluster: 'c', nodeId, clock: hurriedClock(), connections: { control: connection } });
     const status = () => ({ ...nodeStatus(nodeId, 'starting', null), clusterId: null });
-    const seat = new Seat(context, { report: { status } });
-    seat.take();
+    const bootstrapLock = new BootstrapLock(context, { report: { status } });
+    bootstrapLock.take();
     await connection.flush();
-    return seat;
+    return bootstrapLock;
   };
-  const first = await seatOf('n1');
+  const first = await lockOf('n1');
   await first.hold();
-  const second = await seatOf('n2');
+  const second = await lockOf('n2');
   await t.throwsAsync(second.hold(), { message: /^n1 is beginning a cluster of this name$/ });
   second.release();
   first.release();
@@ -43,11 +43,11 @@ test('the seat of the leader belongs to one controller', async (t) => {
   const hung = await connect('n3');
   const silence = hung.subscribe('quorate.c.api.leader.*.status.get', { callback: () => undefined });
   await hung.flush();
-  const fourth = await seatOf('n4');
+  const fourth = await lockOf('n4');
   await t.throwsAsync(fourth.hold(), { message: /and does not answer$/ });
   silence.unsubscribe();
   await hung.flush();
   await fourth.hold();
-  await t.throwsAsync((await seatOf('n4')).hold(), { message: /^another controller named n4 is starting$/ });
+  await t.throwsAsync((await lockOf('n4')).hold(), { message: /^another controller named n4 is starting$/ });
   await nats.stop();
 });

@@ -9,7 +9,7 @@ import type { Clock } from '../../../node/member/clock.js';
 import type { ModelMeta } from '../../../node/model/index.js';
 import { answerPeer, type PeerParts } from '../../../node/server/api/peers.js';
 import { isLate } from '../../../node/server/leader/late-joins.js';
-import { Founding, foundersAmong } from '../../../node/server/start/bootstrap-expect.js';
+import { Bootstrapper, foundersAmong } from '../../../node/server/start/bootstrap-expect.js';
 import type { ClusterPlan } from '../../../node/server/start/cluster-plan.js';
 import { EarlierCluster } from '../../../node/server/start/earlier-cluster.js';
 import type { HeardStatus } from '../../../node/server/watch/status-board.js';
@@ -30,7 +30,7 @@ class Machine {
   startedAt = 0;
   notes: Notes = {};
   heard = new Map<string, HeardStatus>();
-  founding: Founding | undefined;
+  bootstrapper: Bootstrapper | undefined;
   onStatus: ((status: NodeStatus) => void) | undefined;
   constructor(readonly id: string) {}
 
@@ -131,10 +131,11 @@ class World {
   }
 
   start(machine: Machine): void {
-    machine.founding?.stop();
+    machine.bootstrapper?.stop();
     machine.heard = new Map();
     machine.startedAt = this.now;
-    const others = (): readonly Machine[] => this.machines.filter(({ id, founding }) => id !== machine.id && founding);
+    const others = (): readonly Machine[] =>
+      this.machines.filter(({ id, bootstrapper }) => id !== machine.id && bootstrapper);
     const context = fakeContext({
       nodeId: machine.id,
       config: { bootstrapExpect: 3 },
@@ -152,12 +153,12 @@ class World {
         request: (to, verb, body) =>
           new Promise((resolve, reject) => {
             const target = this.machines.find(({ id }) => id === to);
-            const life = target?.founding;
+            const life = target?.bootstrapper;
             const isLost = life === undefined || !this.reaches(machine.id, to);
             if (isLost) return void this.at(2_000, () => reject(new Error('timeout')));
             this.at(this.random.between(1, 300), () => {
-              if (target?.founding !== life) return void this.at(2_000, () => reject(new Error('timeout')));
-              const sources = { founding: life, candidate: { membership: () => ({}) } } as PeerParts;
+              if (target?.bootstrapper !== life) return void this.at(2_000, () => reject(new Error('timeout')));
+              const sources = { bootstrapper: life, candidate: { membership: () => ({}) } } as PeerParts;
               const isAnswerLost = !this.reaches(to, machine.id);
               answerPeer(sources, machine.id, verb, body).then(
                 (answer) =>
@@ -179,21 +180,21 @@ class World {
         };
       },
     };
-    const founding: Founding = new Founding(context, {
+    const bootstrapper: Bootstrapper = new Bootstrapper(context, {
       board,
       earlier: new EarlierCluster(context, { board }),
-      // The majority keeps founders apart; the seat is for those that begin alone.
-      seat: { take: () => undefined, hold: async () => undefined, release: () => undefined },
+      // The majority keeps founders apart; the lock is for those that begin alone.
+      bootstrapLock: { take: () => undefined, hold: async () => undefined, release: () => undefined },
       report: machine,
       replica: { member: undefined },
       adopt: async (plan) => {
-        if (machine.founding !== founding) throw new Error('this process has ended');
+        if (machine.bootstrapper !== bootstrapper) throw new Error('this process has ended');
         if (machine.plan !== undefined) throw new Error('it has a plan');
         machine.plan = plan;
       },
     });
-    machine.founding = founding;
-    founding.start();
+    machine.bootstrapper = bootstrapper;
+    bootstrapper.start();
   }
 
   /** Lets each controller serve that reaches a majority of its plan. */
@@ -217,7 +218,7 @@ class World {
 
   speak(): void {
     for (const machine of this.machines) {
-      if (machine.founding === undefined) continue;
+      if (machine.bootstrapper === undefined) continue;
       const heard = { status: machine.status(), heardAtMs: this.now, strays: 0, strayAtMs: 0 };
       for (const other of this.machines) {
         if (other === machine || !this.reaches(machine.id, other.id)) continue;
@@ -233,7 +234,7 @@ class World {
     if (random.chance(0.5)) this.#cut.add(`${one}>${other}`);
     else this.#cut.delete(`${one}>${other}`);
     const machine = random.pick(this.machines);
-    if (random.chance(0.3) && machine.founding !== undefined) this.start(machine);
+    if (random.chance(0.3) && machine.bootstrapper !== undefined) this.start(machine);
   }
 
   isolate({ id }: Machine): void {
@@ -314,7 +315,7 @@ test('spare machines that have heard a cluster begin no other while it is silent
   for (const spare of spares) world.start(spare);
   await world.run(calmMs, false);
   t.is(world.served.size, 1);
-  for (const spare of spares) spare.founding?.overruleSigns();
+  for (const spare of spares) spare.bootstrapper?.overruleSigns();
   await world.run(calmMs, false);
   t.is(world.served.size, 2, 'an operator decided');
 });

@@ -78,7 +78,7 @@ const newCluster: Workflow<ParametersOf<'new-cluster'>> = {
   steps: [committed('take-entities', () => 'Copy the entities of the file, and verify them again'), beginTimeline],
 };
 
-export const beginnings: { readonly [Name in Beginning['workflow']]: Workflow } = {
+export const leaderlessWorkflows: { readonly [Name in Beginning['workflow']]: Workflow } = {
   recover,
   'new-cluster': newCluster,
 };
@@ -106,7 +106,7 @@ export function beginningRecord(given: {
     ...by,
     runner: target,
     at: startedAt,
-    workflow: beginnings[parameters.workflow],
+    workflow: leaderlessWorkflows[parameters.workflow],
     before: before === null ? impactOf(0, 0) : impactOf(before.voters, before.healthyVoters),
     after: impactOf(1, 1),
   });
