@@ -24,6 +24,7 @@ import {
   visit,
 } from 'yaml';
 import { type ErrorCode, QuorateError } from '../messaging/errors.js';
+import { roleInComment } from './yaml-roles.js';
 
 const scalar = (name: string, test: RegExp, resolve: (source: string) => unknown): ScalarTag => ({
   tag: `tag:yaml.org,2002:${name}`,
@@ -175,6 +176,8 @@ function offsetOf(document: Document.Parsed, path: readonly string[]): number {
 const quoteRoles =
   'Quote values that begin with # or @, as in ["#public", "@web"]. If it is a comment, write a space after the #.';
 
+const readAsComment = (word: string): string => `YAML reads ${word} as a comment, not as a value`;
+
 /** Other tags, such as `!!binary` and `!!set`, give values that JSON does not have. */
 const knownTag = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge))$/;
 
@@ -193,6 +196,10 @@ function refuseMisleading(
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
     new YamlProblem(lineAt(node.range?.[0]), message, remedy);
   visit(document, {
+    Pair(_key, pair) {
+      const lost = text === null ? undefined : roleInComment(pair, text);
+      if (lost !== undefined) throw new YamlProblem(lineAt(lost.offset), readAsComment(lost.role), quoteRoles);
+    },
     Node(key, node, ancestors) {
       if (isAlias(node)) {
         const anchor = anchors.get(node.source);
@@ -231,7 +238,7 @@ function refuseMisleading(
         throw problem(twice, `the key ${JSON.stringify(twice.toString())} is given twice`, 'Remove one of them.');
       const isValue = key === 'value' || (typeof key === 'number' && !isPair(node));
       const lost = text !== null && isValue ? commentForValue(node, text) : undefined;
-      if (lost !== undefined) throw problem(node, `YAML reads ${lost} as a comment, not as a value`, quoteRoles);
+      if (lost !== undefined) throw problem(node, readAsComment(lost), quoteRoles);
     },
   });
 }

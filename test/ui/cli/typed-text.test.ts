@@ -79,10 +79,16 @@ test('YAML that would be misread is refused with its line', (t) => {
   const bomb = Array.from({ length: 9 }, (_, at) => `a${at + 1}: &a${at + 1} [${`*a${at}, `.repeat(9)}]`).join('\n');
   for (const [text, message] of [
     ['spec:\n  serviceRoles: #db', /^f:2: YAML reads #db as a comment/],
-    ['spec:\n  serviceRoles:\n    #db\n', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: [\n    #db #cache\n  ]', /^f:3: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n\n    # the tier\n    #db\n  type: Dial', /^f:5: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: ["#web", #db #cache\n    "#x"]', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: #db\n    - "#web"', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  routerRoles:\n    - "#web"\n    #münchen\n  type: Dial', /^f:4: YAML reads #münchen as a comment/],
+    ['spec:\n  routerRoles:\n  - "#web"\n    #db, "#x"\n  - "#y"', /^f:4: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n    #db\n', /^f:3: YAML reads #db as a comment/],
     ['spec:\n  serviceRoles:\n    - "#a"\n    - #db', /^f:4: YAML reads #db as a comment/],
-    ['spec:\n  serviceRoles: [\n    "#a",\n    #db\n  ]', /^f:2: YAML reads #db as a comment/],
-    ['spec:\n  serviceRoles:\n    #db, #web\n', /^f:2: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles: [\n    "#a",\n    #db\n  ]', /^f:4: YAML reads #db as a comment/],
+    ['spec:\n  serviceRoles:\n    #db, #web\n', /^f:3: YAML reads #db as a comment/],
     ['spec:\n  serviceRoles: #@web', /^f:2: YAML reads #@web as a comment/],
     ['name: Room #12b', /^f:1: YAML reads #12b as a comment/],
     ['name: a\nspec: {disabled:true}', /^f:2: YAML reads "disabled:true" as a key without a value/],
@@ -105,6 +111,9 @@ test('YAML that would be misread is refused with its line', (t) => {
     t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));
   const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
   t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
+  const noted =
+    'spec:\n  routerRoles: ["#a"] #all\n  #old\n  serviceRoles: # tier\n    - "#b" #web\n    #- "#c"\n    #not any more';
+  t.like(parseDocuments(noted, 'f'), [{ spec: { routerRoles: ['#a'], serviceRoles: ['#b'] } }]);
   const valid = 'tags: {a: , b: "x"}\nspec:\n  configs:\n    #old:\n  data: {null: //host/share}';
   t.like(parseDocuments(valid, 'f'), [{ tags: { a: null }, spec: { configs: null, data: { null: '//host/share' } } }]);
 });

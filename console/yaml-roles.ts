@@ -1,0 +1,35 @@
+/** Finds roles that YAML reads as a comment, because they begin with `#` and have no quotes. */
+import { isNode, isScalar, isSeq, type Pair } from 'yaml';
+
+const listOfRoles = /Roles$/;
+/** Quoted texts are matched too, so that a `#` within them begins no comment. */
+const textsAndComments = /"(?:[^"\\]|\\.)*"|'[^']*'|(?<=\s)#.*/g;
+/** A comment for people has a space after its `#`, or other words. A key that was commented out ends with a colon. */
+const onlyRoles = /^(#@?[\p{L}\w][\p{L}\w.:-]*(?<!:))(?:[ \t,]+["']?[#@][\p{L}\w.:-]+["']?)*[ \t,\]]*(?:#\s.*)?$/u;
+/** The rest of a line, and the lines after it that are empty or comments. */
+const trailingLines = /.*(?:\n[ \t]*(?:#.*)?$)*/my;
+
+/** The first role in a comment that stands where an item of this list could, with its offset in `text`. */
+export function roleInComment(
+  { key, value }: Pair,
+  text: string,
+): { readonly role: string; readonly offset: number } | undefined {
+  if (!isScalar(key) || !listOfRoles.test(String(key.value))) return undefined;
+  const [keyStart = 0, keyEnd = 0] = key.range ?? [];
+  const valueEnd = (isNode(value) ? value.range?.[1] : undefined) ?? keyEnd;
+  const lineStartOf = (offset: number): number => text.lastIndexOf('\n', offset - 1) + 1;
+  const isInBrackets = isSeq(value) && value.flow === true;
+  const isClosed = isInBrackets || (isScalar(value) && value.source !== '');
+  // A list without brackets ends after its last line break.
+  trailingLines.lastIndex = valueEnd - 1;
+  const end = isClosed ? valueEnd : valueEnd - 1 + (trailingLines.exec(text)?.[0].length ?? 0);
+  for (const { 0: found, index } of text.slice(keyEnd, end).matchAll(textsAndComments)) {
+    const role = onlyRoles.exec(found)?.[1];
+    if (role === undefined) continue;
+    const offset = keyEnd + index;
+    const before = text.slice(lineStartOf(offset), offset);
+    const isBelowKey = before.trim() === '' && before.length > keyStart - lineStartOf(keyStart);
+    if (isInBrackets || isBelowKey || /[:-]$/.test(before.trimEnd())) return { role, offset };
+  }
+  return undefined;
+}
