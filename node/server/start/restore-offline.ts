@@ -6,6 +6,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
+import { refuseUnwritable } from '../../../messaging/text/new-folder.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { decideStart } from '../../member/start/decide-start.js';
@@ -49,6 +50,7 @@ export function readForRestore(path: string): SnapshotFile {
  * @throws QuorateError `data-dir-locked`, `not-blank`, `cluster-exists`, and refusals of the start-up table
  */
 export async function checkOfflineRestore(request: OfflineRestore, client: ApiClient): Promise<void> {
+  refuseUnwritable(request.directory, '--data-dir');
   refuseUnlessBlank(inspectDirectory(request.directory), request);
   const config = { cluster: request.cluster, nodeId: request.nodeId };
   const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${request.nodeId}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} --cluster ${request.cluster}\`.`;

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
 import { accessTo, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
 import { testedSentence } from '../../../auth/effect.js';
@@ -92,6 +93,7 @@ export const deployAddCommand = defineFolderCommand({
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);
+    refuseUnwritable(store.directory, '--dir');
     const { plan, host } = withHost(readHostsPlan(store), given, store.read());
     refuseUnreachable(plan.hosts.map(({ address }) => address));
     if (given.noWait && given.sshUser !== undefined)
@@ -267,6 +269,7 @@ export const deployRemoveCommand = defineFolderCommand({
     const { out, signal } = context;
     const store = openStore(given.directory);
     const { id, address } = plannedHost(readHostsPlan(store), given.id);
+    refuseUnwritable(store.directory, '--dir');
     refuseOtherCluster(context, given, store);
     const isMember = (await memberIds(context, given)).includes(id);
     const purpose = `revoke the key of ${id} on ${address}, which is not a member`;

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { identityOf, serversOf, wasRevoked } from '../../../auth/deployment.js';
 import { FolderError, folderFlags } from '../../../auth/folder-flags.js';
@@ -128,6 +129,7 @@ export const deployPlanCommand = defineFolderCommand({
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);
+    refuseUnwritable(store.directory, '--dir');
     const cluster = clusterOf(store, given);
     const stored = readPlan(store);
     const plan = planOf(stored, given);

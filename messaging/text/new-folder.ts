@@ -1,0 +1,22 @@
+/** Finds out whether a folder could be created and written to, so that a dry run refuses what the real run would. */
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { QuorateError } from '../errors.js';
+import { reasonOf } from './text-file.js';
+
+/** `flag`: the one that names the folder. @throws QuorateError `invalid-config` */
+export function refuseUnwritable(folder: string, flag: string): void {
+  let nearest = resolve(folder);
+  while (!existsSync(nearest)) nearest = dirname(nearest);
+  const remedy = `Name a directory that you may write to with ${flag}; a missing one is created.`;
+  if (!statSync(nearest).isDirectory())
+    throw new QuorateError('invalid-config', `${folder} is a file, or lies below one`, { remedy });
+  try {
+    accessSync(nearest, constants.W_OK | constants.X_OK);
+  } catch (error) {
+    throw new QuorateError('invalid-config', `${folder} cannot be written: ${reasonOf(error)}`, {
+      remedy,
+      cause: error,
+    });
+  }
+}
