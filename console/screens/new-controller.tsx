@@ -41,30 +41,24 @@ function stepLines(facts: Facts, replaces: string | null, width: number): readon
   const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
   const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
-  const last =
-    replaces === null
-      ? [...text('4. Join it as a voter:'), ...command(`:join ${id}`)]
-      : [
-          ...text(`4. Replace ${replaces} here, and then revoke its key in a shell:`),
-          ...command(`:replace ${replaces} ${id}`),
-          ...command(`quorate deploy remove ${replaces}`),
-        ];
   return [
-    ...text('1. Where you ran `quorate deploy plan`, make a bundle and copy it:'),
-    ...command(`${add} --no-wait`),
+    ...text('1. Where you ran `quorate deploy plan`, start this and leave it running:'),
+    ...command(add),
+    ...text('2. In a second terminal, copy the bundle that it names:'),
     ...command('scp quorate-auth/bundles/ID.bundle root@ADDRESS:'),
-    ...text('2. On the new host, as root:'),
+    ...text('3. On the new host, as root:'),
     ...command('quorate deploy install ID.bundle'),
-    ...text('3. Wait until the controller appears here:'),
+    ...text('With `--ssh root`, the first command does all three steps.'),
+    [],
+    ...text(
+      'In a cluster that was set up by hand, start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
+    ),
+    ...command(startByHand(facts)),
+    ...text(replaces === null ? 'When it appears below, join it:' : `When it appears below, replace ${replaces}:`),
+    ...command(replaces === null ? `:join ${id}` : `:replace ${replaces} ${id}`),
+    [],
     ...(blank.length === 0
       ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
       : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
-    ...last,
-    ...text('With `--ssh root` in place of `--no-wait`, the first command does all steps.'),
-    [],
-    ...text(
-      'In a cluster that was set up by hand, skip 1 and 2, and start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
-    ),
-    ...command(startByHand(facts)),
   ];
 }

@@ -63,7 +63,7 @@ test('the screens for a new controller show commands that the program accepts', 
   const lines = [...frames.join('\n').matchAll(/^ +quorate (.*\S)/gmu)].map(([, line = '']) => line.split(' '));
   t.deepEqual(
     lines.map((words) => parseLine(words, root, commands).command.path.join(' ')),
-    ['deploy add', 'deploy install', 'node', 'deploy add', 'deploy install', 'deploy remove', 'node'],
+    ['deploy add', 'deploy install', 'node', 'deploy add', 'deploy install', 'node'],
   );
 });
 
