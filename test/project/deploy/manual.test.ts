@@ -14,7 +14,8 @@ import { type Block, blocksOf, Reader } from '../hosts/manual.js';
 
 const refused = machinesRefused('systemd');
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
-const securityBlocks = blocksOf('security.md');
+// test/project/deploy/static-keys.test.ts runs the other blocks.
+const securityBlocks = blocksOf('security.md').filter(({ heading }) => heading !== 'Static keys');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;
 let operator: Machine;

@@ -12,8 +12,8 @@ import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 import type { RunningProcess } from '../../support/process.js';
 import { isRefusedByCheck } from '../../support/process.js';
-import { succeed } from '../package/installed.js';
 import type { Machine, Machines } from './machines.js';
+import { copy } from './remote-shell.js';
 
 export interface Line {
   readonly command: string;
@@ -33,7 +33,8 @@ export function blocksOf(page: string): readonly Block[] {
   let heading = '';
   return [...text.matchAll(/^#+ (.*)$|^```(\w*)\n([\s\S]*?)^```/gm)].flatMap(([, title, language, body = '']) => {
     heading = title ?? heading;
-    const lines = body.replaceAll('\\\n', ' ').split('\n');
+    // A command goes on after a backslash, and in an indented line.
+    const lines = body.replaceAll(/\\\n|\n +/g, ' ').split('\n');
     return language === 'sh' ? [{ heading, lines: lines.filter((line) => /^[^#\s]/.test(line)).map(lineOf) }] : [];
   });
 }
@@ -42,6 +43,11 @@ function lineOf(text: string): Line {
   const [command = '', comment = ''] = text.split(/\s+# /);
   const kind = (['keeps running', 'waits'] as const).find((each) => comment.includes(each)) ?? 'ends';
   return { command: command.trim(), host: /\bon (\d+(?:\.\d+){3})/.exec(comment)?.[1] ?? null, kind };
+}
+
+function readyLineOf(command: string): RegExp {
+  if (!command.startsWith('nats-server ')) return /Waiting for \S+ to start|the model has|takes enrolments/;
+  return command.includes('/leaf/') ? /Leafnode connection created/ : /Server is ready/;
 }
 
 const attemptsMax = 5;
@@ -75,14 +81,14 @@ export class Reader {
       const machine = host === null ? this.#operator : await this.#machines.at(host);
       const typed = command.replaceAll(/\bTOKEN\b/g, this.#token);
       transcript.push(`$ ${command}`);
-      if (command.startsWith('scp ')) await this.#copy(machine, command);
+      if (command.startsWith('scp ')) await copy(this.#machines, machine, command);
       else if (kind === 'ends') transcript.push(await this.#run(machine, typed));
       else {
         const running = await machine.start(typed);
         if (kind === 'waits') waiting.push(() => outcomeOf(running, () => machine.start(typed)));
         else this.#services.push(running);
         // As a person would, go on when the command says that it is ready.
-        await running.waitForLog(/Waiting for \S+ to start|Leafnode connection created|the model has/, 120_000);
+        await running.waitForLog(readyLineOf(command), 120_000);
       }
     }
     for (const outcome of waiting) transcript.push(await outcome());
@@ -97,12 +103,5 @@ export class Reader {
     if (code !== 0) throw new Error(`on ${machine.address}, \`${line}\` ended with ${code}:\n${stdout}${stderr}`);
     if (line.startsWith('quorate auth enrol')) this.#token = stdout.trim();
     return `${stderr}${stdout}`;
-  }
-
-  async #copy(from: Machine, line: string): Promise<void> {
-    const [, recursive, source = '', host, target = ''] = /^scp (-r )?(\S+) (?:root@)?([\d.]+):(\S*)$/.exec(line) ?? [];
-    if (host === undefined) throw new Error(`not understood: ${line}`);
-    const to = await this.#machines.at(host);
-    await succeed('cp', [...(recursive === undefined ? [] : ['-r']), from.pathOf(source), to.pathOf(target)]);
   }
 }
