@@ -58,14 +58,17 @@ export function cellsOf(workflow: Cell['workflow']): readonly Cell[] {
   return names.flatMap((at) => victims[workflow].map((victim) => ({ workflow, at, victim })));
 }
 
-/** One of each workflow, and another one each time that `rotation` grows by one. */
+/** One step for each workflow and victim, and the next step each time that `rotation` grows by one. */
 export function selection(rotation: number): readonly Cell[] {
-  return cellNames.flatMap((name, place) => {
+  return cellNames.flatMap((name) =>
     // Cells that wait half a minute for a lost controller are left to the long run.
-    const cells = cellsOf(name).filter(({ victim }) => victim !== 'target for good');
-    // Neighbouring cells have different victims, so the offset gives each sample all kinds of them.
-    return cells.slice((rotation + place) % cells.length).slice(0, 1);
-  });
+    victims[name]
+      .filter((victim) => victim !== 'target for good')
+      .flatMap((victim, place) => {
+        const cells = cellsOf(name).filter((cell) => cell.victim === victim);
+        return cells[(rotation + 2 * place) % cells.length] ?? [];
+      }),
+  );
 }
 
 export function nameOf({ workflow, at, victim }: Cell): string {

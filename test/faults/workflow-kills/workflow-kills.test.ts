@@ -25,7 +25,7 @@ test('every step and verification of every workflow has its kills', (t) => {
 });
 
 test.serial('killed at a step, an operation ends as done or is taken back, and writes go on', async (t) => {
-  t.timeout(900_000);
+  t.timeout(1_200_000);
   const rotation = given === undefined ? Math.floor(Date.now() / dayMs) : Number(given);
   t.log(`again: QUORATE_KILL_ROTATION=${rotation} npm test -- test/faults/workflow-kills/workflow-kills.test.ts`);
   const rows: Row[] = [];
@@ -37,6 +37,6 @@ test.serial('killed at a step, an operation ends as done or is taken back, and w
       t.deepEqual(row.problems, [], nameOf(row.cell));
     },
   });
-  t.is(rows.length, cellNames.length, 'one kill of each workflow');
+  t.is(rows.length, selection(rotation).length);
   t.log(summaryOf(rows));
 });
