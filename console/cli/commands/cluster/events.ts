@@ -11,7 +11,7 @@ import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schema
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
 import { eventRowOf } from '../../../state/lists/event-row.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, pastTime } from '../../config/setting.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { type CommandContext, defineCommand, usageError } from '../command.js';
@@ -90,6 +90,7 @@ export const eventsCommand = defineCommand({
       describe: 'Stop after this many events',
       schema: integer(1, Number.MAX_SAFE_INTEGER).optional(),
     }),
+    watch: setting({ ...watchSetting, describe: 'Accepted as on other lists; this command follows events by default' }),
     once: setting({
       flag: 'no-follow',
       group: 'Options',

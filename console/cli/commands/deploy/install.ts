@@ -9,11 +9,12 @@ import * as at from '../../../deploy/layout.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { hostConfigPaths } from '../../config/file.js';
 import { durationMs, onOff, path } from '../../config/setting.js';
-import { findingLines } from '../../output/operation-lines.js';
+import { checkLines, findingLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { done } from '../auth/common.js';
 import { argument, defineCommand } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { verboseSetting } from '../operations/verbose.js';
 import { givenToken, tokenSettings } from '../routers/given-token.js';
 
 const shared = {
@@ -27,6 +28,7 @@ const shared = {
     schema: durationMs(1_000, 3_600_000).default(60_000),
   }),
   yes: yesSetting,
+  verbose: verboseSetting(),
 } as const;
 
 /** Loaded on demand, like everything that only an installation needs. */
@@ -83,8 +85,8 @@ export const deployInstallCommand = defineCommand({
     });
     const bundle = decodeBundle(text, nameOfGiven(given.bundle));
     const host = await installer();
-    const report = new Report(out, bundle.id, given.dryRun);
-    report.check(host.systemFindings());
+    const report = new Report(out, bundle.id, given);
+    report.require(host.systemFindings());
     const natsProgram = host.findNatsProgram(env);
     report.check([
       ...host.natsProgramFindings(natsProgram),
@@ -115,7 +117,7 @@ export const deployRouterCommand = defineCommand({
     const token = await givenToken(given);
     const { enrol } = await import('../../../auth/enrol.js');
     const host = await installer();
-    const report = new Report(out, token.router, given.dryRun);
+    const report = new Report(out, token.router, given);
     report.check([...host.systemFindings(), ...otherRouterFindings(token)]);
     const user = at.users.quorate;
     report.apply(host.userChanges({ user, home: at.dataFolder }));
@@ -154,25 +156,33 @@ class Report {
   readonly #out: Output;
   readonly #id: string;
   readonly #dryRun: boolean;
+  readonly #verbose: boolean;
   readonly #findings: Finding[] = [];
   readonly #changes = new Set<string>();
 
-  constructor(out: Output, id: string, dryRun: boolean) {
+  constructor(out: Output, id: string, { dryRun, verbose }: { readonly dryRun: boolean; readonly verbose: boolean }) {
     this.#out = out;
     this.#id = id;
     this.#dryRun = dryRun;
+    this.#verbose = verbose;
   }
 
-  /** @throws QuorateError `check-failed` */
+  /** Adds the last findings, and shows all. @throws QuorateError `check-failed` */
   check(findings: readonly Finding[]): void {
+    this.require(findings);
+    this.#show(this.#findings);
+  }
+
+  #show(findings: readonly Finding[]): void {
+    for (const line of checkLines(this.#out, findings, this.#verbose)) this.#out.note(line);
+  }
+
+  /** For findings without which the later checks cannot run. @throws QuorateError `check-failed` */
+  require(findings: readonly Finding[]): void {
     this.#findings.push(...findings);
     const failed = findings.find(({ outcome }) => outcome === 'fail');
-    for (const line of findingLines(
-      this.#out,
-      findings.filter((each) => each !== failed),
-    ))
-      this.#out.note(line);
     if (failed === undefined) return;
+    this.#show(this.#findings.filter((each) => each !== failed));
     throw new QuorateError('check-failed', `${failed.sentence}; nothing was changed`, {
       remedy: failed.remedy,
       details: { findings: this.#findings },

@@ -17,10 +17,11 @@ import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
-import { findingLines } from '../../output/operation-lines.js';
+import { checkLines } from '../../output/operation-lines.js';
 import { acceptUntestedSetting, appliedLines, done, folderSetting, openStore } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
+import { verboseSetting } from '../operations/verbose.js';
 import { withSession } from '../session.js';
 
 export const routersRetireCommand = defineFolderCommand({
@@ -44,6 +45,7 @@ export const routersRetireCommand = defineFolderCommand({
     acceptsUntested: acceptUntestedSetting,
     dryRun: dryRunSetting('Run the checks, and change nothing'),
     yes: yesSetting,
+    verbose: verboseSetting(),
     ...clientSettings,
   },
   examples: [
@@ -66,7 +68,7 @@ export const routersRetireCommand = defineFolderCommand({
         `${out.style('bold', `Retire router ${id}`)}${inTarget(context)}`,
         '',
         'Checks',
-        ...findingLines(out, findings),
+        ...checkLines(out, findings, given.verbose),
         '',
       ];
       if (given.dryRun) {
