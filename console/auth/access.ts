@@ -15,6 +15,8 @@ export interface Access {
   readonly servers: readonly string[];
   /** Whether the confirmation of a server counts if that server cannot be reached for a test. */
   readonly acceptsUntested?: boolean;
+  /** Called under the lock of the folder, just before a revocation is saved. It prevents the revocation by throwing. */
+  readonly beforeRevoking?: () => Promise<void>;
 }
 
 export type KeyFile = Pick<ConnectionOptions, 'nkeySeedFile' | 'credsFile'>;

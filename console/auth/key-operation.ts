@@ -47,7 +47,8 @@ export interface KeyWork<Result extends Applied> {
   /** User and machine, for the record. */
   readonly origin: string;
   readonly signal: AbortSignal;
-  readonly revoke: () => Promise<Result>;
+  /** Must use the access that it is given. */
+  readonly revoke: (access: Access) => Promise<Result>;
   readonly show: (operation: OperationView) => void;
 }
 
@@ -71,27 +72,52 @@ export async function runKeyOperation<Result extends Applied>(
       timeoutMs: leaderMaxMs,
     });
     const ready = await start(client, work).catch((error: unknown) => notStarted(work.parameters.node, error));
-    return ready instanceof QuorateError ? ready : { result: await finish(client, work, ready), operation: ready.id };
+    return ready instanceof QuorateError
+      ? ready
+      : { result: await finish(client, access, work, ready), operation: ready.id };
   } finally {
     await connection.close();
   }
 }
 
 const working: KeyReport = { state: 'working', sentence: '' };
-const interrupted: KeyReport = { state: 'failed', sentence: 'the command was interrupted' };
+const interrupted: KeyReport = { state: 'failed', sentence: 'the command was interrupted before it revoked anything' };
+
+const isRevoking = ({ steps }: OperationView): boolean =>
+  steps.some(({ step, state }) => step === revokeStepName && state === 'running');
 
 /** Resolves when the key may be revoked. */
 async function start(client: ApiClient, work: KeyWork<Applied>): Promise<OperationView> {
   const started = await client.request('key.start', work.parameters, { signal: work.signal });
-  const isReady = ({ steps }: OperationView): boolean =>
-    steps.some(({ step, state }) => step === revokeStepName && state === 'running');
-  const operation = await follow(client, work, started, () => working, isReady);
+  // An interrupted process ends soon, and other operations should not wait until the leader notices its silence.
+  const operation = await follow(
+    client,
+    work,
+    started,
+    () => (work.signal.aborted ? interrupted : working),
+    isRevoking,
+  );
   if (operation.finishedAt !== null) throw errorOf(operation);
   return operation;
 }
 
+/** A process that was suspended may continue after its operation has failed, and after another voter has lost its key. */
+async function refuseIfEnded(client: ApiClient, { node }: KeyParameters, id: string): Promise<void> {
+  const operation = await client.request('key.report', { id, report: working }).catch(toQuorateError);
+  if (operation instanceof QuorateError) throw notStarted(node, operation);
+  if (isRevoking(operation)) return;
+  throw new QuorateError(
+    'operation-failed',
+    `the key of ${node} is still valid: the operation ${id} has ended meanwhile`,
+    {
+      remedy: 'Run the command again, so that the checks are repeated.',
+    },
+  );
+}
+
 async function finish<Result extends Applied>(
   client: ApiClient,
+  access: Access,
   work: KeyWork<Result>,
   ready: OperationView,
 ): Promise<Result> {
@@ -106,13 +132,13 @@ async function finish<Result extends Applied>(
   let result: Result;
   try {
     work.signal.throwIfAborted();
-    result = await work.revoke();
+    result = await work.revoke({ ...access, beforeRevoking: () => refuseIfEnded(client, work.parameters, ready.id) });
     report = reportOf(
       result.seen === true ? 'refused' : 'unconfirmed',
       testedSentence(result) || result.reload.sentence,
     );
   } catch (error) {
-    report = work.signal.aborted ? interrupted : reportOf('failed', toQuorateError(error).message);
+    report = error === work.signal.reason ? interrupted : reportOf('failed', toQuorateError(error).message);
     await following;
     throw error;
   }
@@ -126,15 +152,13 @@ async function finish<Result extends Applied>(
 /** Repeats the report until the operation has ended or reached the goal. */
 async function follow(
   client: ApiClient,
-  { show, signal }: KeyWork<Applied>,
+  { show }: KeyWork<Applied>,
   first: OperationView,
   present: () => KeyReport,
   isAtGoal: (operation: OperationView) => boolean,
 ): Promise<OperationView> {
   for (;;) {
-    // An interrupted process ends soon, and other operations should not wait until the leader notices its silence.
-    const report = signal.aborted && present().state === 'working' ? interrupted : present();
-    const operation = await client.request('key.report', { id: first.id, report });
+    const operation = await client.request('key.report', { id: first.id, report: present() });
     show(operation);
     if (operation.finishedAt !== null || isAtGoal(operation)) return operation;
     await sleep(reportEveryMs);

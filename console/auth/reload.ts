@@ -41,7 +41,8 @@ export async function changeAndReload(
   const probeFile = join(store.directory, 'probe');
   let seed = '';
   let isUnchanged = false;
-  const changed = await store.change(now, (held) => {
+  const changed = await store.change(now, async (held) => {
+    await access.beforeRevoking?.();
     const made = withoutExpired(make(held), now);
     const [lastSeed = '', hash] = existsSync(probeFile) ? readTextFile(probeFile).split('\n') : [];
     // Keep the probe of unchanged accounts, so that a copy by hand can be tested afterwards.

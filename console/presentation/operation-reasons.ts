@@ -4,7 +4,7 @@
  */
 import { worstFirst } from '../../messaging/health/judge.js';
 import type { Reason } from '../../messaging/health/reasons.js';
-import type { OperationView } from '../../messaging/schemas/operations.js';
+import { isResumable, type OperationView } from '../../messaging/schemas/operations.js';
 import { operationFailedMs } from '../state/limits.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
@@ -38,7 +38,8 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   }
   if (operation.state !== 'failed' || now - finishedAt > operationFailedMs) return null;
   const sentence = `${title} failed${error === null ? '.' : `: ${error.message}`}`;
-  return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy: error?.remedy ?? 'See its record.' };
+  const remedy = error?.remedy ?? 'See its record.';
+  return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy, resumable: isResumable(operation) };
 }
 
 /** Reasons that an operation can cause on its controllers, and that disappear with it. */

@@ -1,4 +1,5 @@
 import type { OperationPlan, OperationView } from '../../messaging/index.js';
+import { isResumable } from '../../messaging/schemas/operations.js';
 import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
 import { knownUntil, operationState, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
@@ -245,8 +246,9 @@ function operationLines(
 }
 
 /** The commands that are still available for the operation. */
-function nextLines(key: string, { state, cancellation }: OperationView): readonly Spans[] {
-  if (state === 'failed') return [keyLine(key, 'resume it'), []];
+function nextLines(key: string, operation: OperationView): readonly Spans[] {
+  const { state, cancellation } = operation;
+  if (isResumable(operation)) return [keyLine(key, 'resume it'), []];
   return state === 'running' && cancellation === undefined ? [keyLine(key, 'cancel it'), []] : [];
 }
 

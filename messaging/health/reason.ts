@@ -12,6 +12,8 @@ export interface Reason {
   readonly node: string | null;
   /** The operation concerned. */
   readonly operation?: string;
+  /** For a failed operation, whether it can be resumed. */
+  readonly resumable?: boolean;
   /** Position of the change of the model that is concerned, such as `r42@3`. */
   readonly change?: string;
   /** If the reason is an alarm, the time when it was raised, in milliseconds since 1970 by the controller's clock. */

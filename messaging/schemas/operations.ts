@@ -215,6 +215,11 @@ export function isKnown(parameters: ParametersView): parameters is OperationPara
   return operationParametersSchema.safeParse(parameters).success;
 }
 
+/** Whether `operation.resume` can continue it. Operations for keys need their command, and those without a leader happen once. */
+export function isResumable({ state, parameters }: Pick<OperationView, 'state' | 'parameters'>): boolean {
+  return state === 'failed' && !['revoke-key', 'rotate-key', 'recover', 'new-cluster'].includes(parameters.workflow);
+}
+
 /** An operation's record for the leader, who accepts only workflows that it can run. */
 export const operationSchema = operationViewSchema.extend({ parameters: operationParametersSchema });
 export type Operation = z.infer<typeof operationSchema>;

@@ -40,7 +40,7 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   /** The first few entities that the workflow would change, for display in the plan. */
   entities?(facts: Facts): OperationPlan['entities'];
   /** If set, a failed operation cannot be resumed, and this sentence says how to repeat it. */
-  repeatRemedy?(target: string): string;
+  readonly repeatRemedy?: string;
   /** The failures that the cluster can tolerate after the operation. */
   impact(parameters: Parameters, facts: Facts): Impact;
   /** All checks run in this order before anything is changed. If one fails, the operation does not start. */

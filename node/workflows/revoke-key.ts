@@ -30,7 +30,7 @@ export const revokeKey: Workflow<ParametersOf<'revoke-key'>> = {
   title: ({ node }) => `revoke the key of ${node}`,
   outcome: ({ node }) => `The key of ${node} is revoked`,
   controller: ({ node }) => node,
-  repeatRemedy: (target) => repeatRemedy('revoke-key', target),
+  repeatRemedy,
   impact: ({ node }, facts) => impactWithout(facts, node),
   checks: keyChecks,
   steps: keySteps,

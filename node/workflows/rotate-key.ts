@@ -46,7 +46,7 @@ export const rotateKey: Workflow<ParametersOf<'rotate-key'>> = {
   title: ({ node }) => `rotate the key of ${node}`,
   outcome: ({ node }) => `The key of ${node} is replaced`,
   controller: ({ node }) => node,
-  repeatRemedy: (target) => repeatRemedy('rotate-key', target),
+  repeatRemedy,
   impact: ({ node, cutsOff }, facts) => (cutsOff ? impactWithout(facts, node) : impactNow(facts)),
   checks: keyChecks,
   steps: keySteps,

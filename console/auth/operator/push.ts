@@ -65,8 +65,8 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
     // Several addresses may lead to one server, which must not stand in for the others.
     const names = (await connections).map((each, at) => each?.info?.server_name ?? servers[at] ?? '');
     const distinct = tested.filter((_effect, at) => names.indexOf(names[at] ?? '') === at);
-    const isPartial = first !== null && distinct.length < changed.hosts.length;
-    const others = isPartial ? await testOthers(pushed, first, new Set(names)) : [];
+    const addresses = distinct.map(({ server }) => server);
+    const others = first === null ? [] : await testOthers(pushed, first, { addresses, names });
     return appliedOf(access, first !== null, [...distinct, ...others, ...(await ofLeaves)]);
   } finally {
     await Promise.all((await connections).map((each) => each?.close()));
@@ -87,7 +87,7 @@ function appliedOf({ acceptsUntested = false }: Access, done: boolean, servers: 
 }
 
 async function sign(
-  { store }: Access,
+  { store, beforeRevoking }: Access,
   held: Deployment,
   { change, renewsScopes = false }: Push,
   found: readonly string[],
@@ -105,6 +105,7 @@ async function sign(
       remedy: 'Give the cluster a new deployment: docs/security.md, "Replacing all keys".',
     });
   await untilLaterThan(newest.issuedAt);
+  await beforeRevoking?.();
   const signingKeys = renewsScopes ? withPresentScopes(cluster, newest.signingKeys) : newest.signingKeys;
   const account = { name: accountName(cluster), publicKey: trust.account };
   const accountJwt = await signAccount(account, { signingKeys, revocations }, signingSeed(store, 'operator'));

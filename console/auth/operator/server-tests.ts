@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
+import { addressOf } from '../../../messaging/nats/server-order.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
 import type { ServerEffect } from '../effect.js';
+import { plainHost } from '../host.js';
 import { jwtsInUse, leafServerName, send } from './system.js';
 
 export interface Pushed {
@@ -62,43 +64,58 @@ export async function testLeaf(
 
 /**
  * Through a tunnel, this machine reaches only some servers. The others are asked which JWT they use, and a controller then tests
- * them. A server that does not answer has no name here.
+ * them.
  */
 export async function testOthers(
   pushed: Pushed,
   connection: NatsConnection,
-  testedNames: ReadonlySet<string>,
+  tested: { readonly addresses: readonly string[]; readonly names: readonly string[] },
 ): Promise<readonly ServerEffect[]> {
-  const expected = pushed.deployment.hosts.length - testedNames.size;
-  const asked = await askOthers(connection, pushed.deployment, testedNames);
+  const { hosts, port } = pushed.deployment;
+  const addresses = tested.addresses.map(addressOf);
+  const isAddressed = (host: string): boolean =>
+    addresses.includes(addressOf(serversOf({ hosts: [host], port }).join()));
+  const missing = withoutServers(
+    hosts.filter((host) => !isAddressed(host)),
+    tested.names,
+  );
+  if (missing.length === 0) return [];
+  const asked = await askOthers(connection, pushed.deployment, tested.names, missing);
   const untested = [...asked].filter(([, state]) => state === 'untested').map(([name]) => name);
   const refuses = untested.length === 0 ? new Map<string, boolean>() : await haveTested(pushed, untested);
   const answered = [...asked].map(([server, state]): ServerEffect => {
     if (!refuses.has(server)) return { server, state };
     return { server, state: refuses.get(server) === true ? 'applied' : 'outdated' };
   });
-  const silent = Array.from(
-    { length: Math.max(0, expected - asked.size) },
-    (): ServerEffect => ({ server: 'a server that --nats does not name', state: 'away' }),
-  );
-  return [...answered, ...silent];
+  const silent = withoutServers(missing, [...asked.keys()]);
+  return [...answered, ...silent.map((server): ServerEffect => ({ server, state: 'away' }))];
+}
+
+/**
+ * Counting servers is not enough, because that of a former host may still run. A server is named after its host; in Kubernetes,
+ * after its pod, which is the first part of the host's name.
+ */
+function withoutServers(hosts: readonly string[], names: readonly string[]): readonly string[] {
+  return hosts.filter((host) => !names.some((name) => name === plainHost(host) || host.startsWith(`${name}.`)));
 }
 
 async function askOthers(
   connection: NatsConnection,
-  { hosts, trust }: OperatorDeployment,
-  testedNames: ReadonlySet<string>,
+  { trust }: OperatorDeployment,
+  testedNames: readonly string[],
+  hosts: readonly string[],
 ): Promise<ReadonlyMap<string, 'untested' | 'outdated'>> {
   const states = new Map<string, 'untested' | 'outdated'>();
   const deadline = performance.now() + effectMaxMs;
   for (;;) {
-    const inUse = [...(await jwtsInUse(connection, trust))].filter(([name]) => !testedNames.has(name));
+    const inUse = [...(await jwtsInUse(connection, trust))].filter(([name]) => !testedNames.includes(name));
     // A server without clients will use the JWT that it has stored.
     const idle = inUse.filter(([, jwt]) => jwt === null).map(([name]) => name);
     const stored = idle.length === 0 ? [] : await send(connection, trust.accountJwt, idle);
     for (const [name, jwt] of inUse)
       states.set(name, jwt === trust.accountJwt || stored.includes(name) ? 'untested' : 'outdated');
-    const isComplete = states.size >= hosts.length - testedNames.size && ![...states.values()].includes('outdated');
+    const isComplete =
+      withoutServers(hosts, [...states.keys()]).length === 0 && ![...states.values()].includes('outdated');
     if (isComplete || performance.now() > deadline) return states;
     await sleep(effectPollMs);
   }

@@ -47,14 +47,14 @@ export function quickFixCommands(state: State): readonly string[] {
   return [...new Set(commands)];
 }
 
-function commandFor(state: State, { code, node, operation, change }: Reason): string | null {
+function commandFor(state: State, { code, node, operation, resumable, change }: Reason): string | null {
   switch (code) {
     case 'change-rejected':
       return change === undefined ? 'routers' : `undo ${change}`;
     case 'operation-running':
       return `watch ${operation}`;
     case 'operation-failed':
-      return `resume ${operation}`;
+      return resumable === true ? `resume ${operation}` : null;
     case 'console-cut-off':
     case 'nobody-heard':
     case 'all-silent':

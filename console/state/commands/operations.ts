@@ -1,5 +1,6 @@
 /** Commands that cancel and resume operations. The leader decides whether that is still possible. */
 import type { OperationView } from '../../../messaging/schemas/operations.js';
+import { isResumable } from '../../../messaging/schemas/operations.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { barredBy } from '../actions/offers.js';
 import { beginCancel, beginResume } from '../actions/workflow.js';
@@ -11,15 +12,16 @@ import type { State } from '../state.js';
 import { type Command, changing } from './command.js';
 import { openMenu } from './menu.js';
 
-function menuOf({ id, state, cancellation }: OperationView): readonly MenuItem[] {
+function menuOf(operation: OperationView): readonly MenuItem[] {
+  const { id, state, cancellation } = operation;
   if (state === 'running') return cancellation === undefined ? [{ digit: 1, command: `cancel ${id}` }] : [];
-  return state === 'failed' ? [{ digit: 2, command: `resume ${id}` }] : [];
+  return isResumable(operation) ? [{ digit: 2, command: `resume ${id}` }] : [];
 }
 
 export function openOperationActions(state: State, operation: OperationView): Step<State> {
   const items = menuOf(operation);
   return items.length === 0
-    ? flashed(state, 'info', 'Nothing to do: only a running operation can be cancelled, and only a failed one resumed.')
+    ? flashed(state, 'info', 'This operation can be neither cancelled nor resumed.')
     : openMenu(state, operationTitle(operation), items);
 }
 

@@ -100,8 +100,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
       `the leader does not know the workflow ${operation.parameters.workflow}`,
       'Hand leadership to a member of the newer version: `quorate members transfer ID`.',
     );
-  const repeat = workflow.repeatRemedy?.(workflow.controller(operation.parameters) ?? '');
-  if (repeat !== undefined) return refuse('it needs the command that started it', repeat);
+  if (workflow.repeatRemedy !== undefined) return refuse('it needs the command that started it', workflow.repeatRemedy);
   if ((operation.resumptions?.length ?? 0) >= resumptionsMax)
     return refuse(`it was resumed ${resumptionsMax} times`, 'Start a new operation.');
   const isBeyond = workflow.steps.some(

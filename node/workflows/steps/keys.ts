@@ -24,13 +24,10 @@ export const keyChecks = [
   keys.quorumRemains,
 ];
 
-export function repeatRemedy(workflow: string, target: string): string {
-  const verb = workflow === 'revoke-key' ? 'revoke' : 'rotate';
-  return `On the machine with the keys, run \`quorate auth ${verb} controller ${target}\` again.`;
-}
-
-const failure = ({ parameters, target }: Work, sentence: string) =>
-  failed(sentence, repeatRemedy(parameters.workflow, target));
+/** A revocation is first saved in the folder of the keys, and a push brings it from there to the servers. */
+const pushRemedy = 'When all NATS servers run, use `quorate auth push` on the machine with the keys.';
+export const repeatRemedy =
+  'On the machine with the keys, run `quorate auth push`, which completes a revocation that was saved. If `quorate auth list` still shows the old key, repeat the command.';
 
 const checkQuorum: Step = {
   name: 'check-quorum',
@@ -55,10 +52,10 @@ async function finalReport(work: Work): Promise<KeyReport> {
       last = heard?.report ?? last;
       if (last.state !== 'working') return true;
       if (Math.min(heard?.ageMs ?? Number.POSITIVE_INFINITY, actions.now() - beganAt) > commandSilenceMaxMs)
-        throw failure(work, `the command has not reported for ${commandSilenceMaxMs / 1_000} s, so ${unknown}`);
+        throw failed(`the command has not reported for ${commandSilenceMaxMs / 1_000} s, so ${unknown}`, repeatRemedy);
       return 'waiting for the command';
     },
-    otherwise: () => failure(work, `the command did not finish in ${revocationMaxMs / 1_000} s, so ${unknown}`),
+    otherwise: () => failed(`the command did not finish in ${revocationMaxMs / 1_000} s, so ${unknown}`, repeatRemedy),
   });
   return last;
 }
@@ -72,7 +69,7 @@ const revoke: Step = {
   },
   run: async (work) => {
     const { state, sentence } = await finalReport(work);
-    if (state === 'failed') throw failure(work, sentence);
+    if (state === 'failed') throw failed(sentence, repeatRemedy);
     return 'the revocation is saved';
   },
 };
@@ -85,7 +82,7 @@ export const serversRefuseKey: Verification = {
   title: () => 'Each NATS server refuses the revoked key',
   run: async (work) => {
     const { state, sentence } = await finalReport(work);
-    if (state !== 'refused') throw failure(work, `the key of ${work.target} may still work: ${sentence}`);
+    if (state !== 'refused') throw failed(`the key of ${work.target} may still work: ${sentence}`, pushRemedy);
     return sentence;
   },
 };

@@ -1,5 +1,6 @@
 /** The workflows that take a key from a controller, in which the operator's command does one step. */
 import test from 'ava';
+import { isResumable } from '../../../messaging/index.js';
 import { commandSilenceMaxMs, revocationMaxMs } from '../../../node/workflows/steps/keys.js';
 import { startKeyCommand } from './key-command.js';
 import { World } from './world.js';
@@ -38,11 +39,12 @@ test('a voter that fails after the checks stops the revocation before the comman
 test('an operation fails unless every server refuses the key, and says how to repeat it', async (t) => {
   const world = new World();
   startKeyCommand(world, 'c', { state: 'unconfirmed', sentence: 'away: nats3' });
-  const remedy = 'On the machine with the keys, run `quorate auth revoke controller c` again.';
+  const remedy = 'When all NATS servers run, use `quorate auth push` on the machine with the keys.';
   const message = 'the key of c may still work: away: nats3';
   t.like(await world.run(revoke('c')), { state: 'failed', error: { message, remedy } });
   const refusal = await t.throwsAsync(world.ask((engine) => engine.planResume('operation-1')));
-  t.like(refusal, { code: 'not-resumable', remedy });
+  t.like(refusal, { code: 'not-resumable' });
+  t.false(isResumable(world.operation('operation-1')), 'the console does not offer it');
 });
 
 test('the failure of the command is the failure of the operation', async (t) => {

@@ -81,6 +81,8 @@ const statusSchema = z.object({
         node: z.string().nullable(),
         /** The operation concerned. */
         operation: z.string().optional(),
+        /** For a failed operation, whether it can be resumed. */
+        resumable: z.boolean().optional(),
         /** If the problem is an alarm of a controller, the time when it was raised. */
         since: z.number().nullable().optional(),
       }),

@@ -1,5 +1,6 @@
 /** Taking a key from a controller is an operation: it has a record, excludes other operations, and survives the leader's death. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { closeSync, constants, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
@@ -10,6 +11,8 @@ import { eventually } from '../../support/wait.js';
 import { accepted, copyOf, ids, refused, trials, world } from './operator-world.js';
 
 const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
+/** Higher than any process id of Linux. */
+const unusedPid = 2 ** 22 + 1;
 
 /** The world, once all three voters are healthy and the leader would start a key operation. */
 async function ready() {
@@ -90,17 +93,25 @@ test('a revocation ends under the next leader if the first is killed in the midd
   t.deepEqual(await trials(key), refused);
 });
 
-test('the operation of a killed command fails, cuts nobody off, and the command can be repeated', async (t) => {
+test('the operation of a suspended command fails, and the command then revokes nothing', async (t) => {
   t.timeout(180_000);
   const { auth, credsOf, store } = await ready();
   const old = copyOf(credsOf('ctrl3'));
-  const unlock = await lockFolder();
-  const command = await startQuorate(['auth', 'rotate', 'controller', 'ctrl3', '--dir', store.directory]);
-  await eventually(isRevoking, { what: 'the step of the command', timeoutMs: 60_000, show: command.logs });
-  await command.kill();
-  unlock();
+  // The command reads the holder of the lock just before it revokes. A pipe in its place suspends the whole process there.
+  const lock = path.join(store.directory, 'auth.lock');
+  execFileSync('mkfifo', [lock]);
+  const command = await startQuorate(['auth', 'revoke', 'controller', 'ctrl3', '--yes', '--dir', store.directory]);
+  const pipe = await eventually(() => openSync(lock, constants.O_WRONLY | constants.O_NONBLOCK), {
+    what: 'the command to read the lock',
+    timeoutMs: 60_000,
+    show: command.logs,
+  });
   await eventually(async () => (await newest())?.state === 'failed', { what: 'its failure', timeoutMs: 60_000 });
   t.regex((await newest())?.error?.message ?? '', /the command has not reported/);
+  writeSync(pipe, `${unusedPid}`);
+  closeSync(pipe);
+  t.is((await command.waitForExit(60_000)).code, 1);
+  t.regex(command.stderr(), /the key of ctrl3 is still valid: the operation \S+ has ended meanwhile/);
   t.deepEqual(await trials(old), accepted);
   t.is((await auth('rotate', 'controller', 'ctrl3')).code, 0);
   t.deepEqual([await trials(old), await trials(credsOf('ctrl3'))], [refused, accepted]);

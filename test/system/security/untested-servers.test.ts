@@ -37,6 +37,17 @@ test('a server behind a tunnel needs a test, or the word of the operator', async
   t.regex(accepted.stdout, /^✔.*\n.*not tested there\n$/);
 });
 
+test('the server of a former host does not stand in for one that is away', async (t) => {
+  t.timeout(120_000);
+  const { auth, urls, store, running } = await start(3);
+  await auth('add', 'operator', 'bob');
+  store.save({ ...store.read(), hosts: ['127.0.0.1', '127.0.0.2'] });
+  await running.get('127.0.0.2')?.stop();
+  const { code, stdout } = await auth('revoke', 'operator', 'bob', '--nats', `${urls[0]},${urls[2]}`);
+  t.is(code, 1);
+  t.regex(stdout, /^▲.*\n.*2 of 3 servers; away: 127.0.0.2\n/);
+});
+
 test('a leaf node is tested at its own address, and no other server stands in for it', async (t) => {
   t.timeout(120_000);
   const { auth, store } = await start(1);

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
-import type { Access } from '../../../auth/access.js';
+import { type Access, flagsOf } from '../../../auth/access.js';
 import { keyLossFindings, mergeFindings } from '../../../auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../auth/controllers.js';
 import { isOperatorMode, wasRevoked } from '../../../auth/deployment.js';
@@ -36,6 +36,8 @@ export interface KeyPlan {
   readonly findings: readonly Finding[];
   /** The leader's plan, or the reason why there will be no operation. */
   readonly operation: OperationPlan | string;
+  /** The command that overrides the checks, if it is not the present one. */
+  readonly overriddenBy?: string;
 }
 
 /** The id of the operation; null if there was none. */
@@ -100,6 +102,20 @@ export function showDryRun(out: Output, access: Access, given: KeyWorkflowSettin
   return mayRun ? 0 : 1;
 }
 
+/** @throws QuorateError `check-failed` if a check has failed, and the operator does not override it. */
+export function refuseFailed(
+  { understood }: KeyWorkflowSettings,
+  { findings, parameters, overriddenBy }: KeyPlan,
+): void {
+  const failed = failureIn(findings);
+  if (failed === undefined || understood !== undefined) return;
+  const override = `${overriddenBy === undefined ? '' : `${overriddenBy} `}${namedInScript(parameters.node)}`;
+  throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; its key is still valid`, {
+    remedy: `${failed.remedy} If the key was stolen and must end at once: \`${override}\`.`,
+    details: { findings },
+  });
+}
+
 /** @throws QuorateError `check-failed`, `not-confirmed` */
 async function passChecks(
   { out, signal }: CommandContext,
@@ -110,29 +126,31 @@ async function passChecks(
   const { findings, parameters } = plan;
   const { node } = parameters;
   out.note(linesOf(out, access, given.verbose, plan).join('\n'));
-  const failed = failureIn(findings);
-  if (failed !== undefined && given.understood === undefined)
-    throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; its key is still valid`, {
-      remedy: `${failed.remedy} If the key was stolen and must end at once: ${namedInScript(node)}.`,
-      details: { findings },
-    });
+  refuseFailed(given, plan);
   refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
   if (findings.every(({ outcome }) => outcome === 'ok')) return;
   // Scripts for static keys have never had to give --yes.
-  const yes = given.yes || (failed === undefined && !out.canAsk && !isOperatorMode(access.deployment));
+  const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && !isOperatorMode(access.deployment));
   await confirm(out, { word: node, purpose: `cut ${node} off`, yes, signal });
 }
 
-/** Shows the plan, asks for confirmation if a check has not passed, and calls `revoke` when the operation has reached that step. */
+/** Shows the plan, asks for confirmation if a check has not passed, and calls `change` when the operation has reached that step. */
 export async function takeKey<Result extends Applied>(
   context: CommandContext,
   access: Access,
   given: KeyWorkflowSettings,
   plan: KeyPlan,
-  revoke: () => Promise<Result>,
+  change: (access: Access) => Promise<Result>,
 ): Promise<Recorded<Result>> {
   const { out, signal } = context;
   await passChecks(context, access, given, plan);
+  const push = `quorate auth push${flagsOf(access).dirAndNats}`;
+  const warn = (): void =>
+    out.warn(`the key of ${plan.parameters.node} may be revoked already; \`${push}\` completes that`);
+  const revoke = (guarded: Access): Promise<Result> => {
+    signal.addEventListener('abort', warn);
+    return change(guarded).finally(() => signal.removeEventListener('abort', warn));
+  };
   if (typeof plan.operation !== 'string') {
     const failed = failureIn(plan.findings);
     const printer = new StepPrinter(out);
@@ -144,5 +162,5 @@ export async function takeKey<Result extends Applied>(
     out.note(withoutOperation(ran?.message ?? `the check ${failed?.check} is overridden`));
   }
   signal.throwIfAborted();
-  return { ...(await out.during('Revoking', revoke())), operation: null };
+  return { ...(await out.during('Revoking', revoke(access))), operation: null };
 }

@@ -72,12 +72,12 @@ export const authRevokeCommand = defineFolderCommand({
     const access = accessOf(given);
     const { out } = context;
     await refuseUnknown(access, role, name);
-    const revoke = (): Promise<Revoked> =>
-      role === 'leaf' ? revokeLeaf(access, name, Date.now()) : revokeKeys(access, { role, name }, Date.now());
+    const revoke = (through: Access): Promise<Revoked> =>
+      role === 'leaf' ? revokeLeaf(through, name, Date.now()) : revokeKeys(through, { role, name }, Date.now());
     const plan = role === 'controller' ? await planRevocation(context, access, name) : null;
     if (given.dryRun) return showDryRun(out, access, given, plan ?? `Revoke ${role} ${name}`);
     if (plan !== null) return report(out, access, given, await takeKey(context, access, given, plan, revoke));
-    return report(out, access, given, { ...(await out.during('Revoking', revoke())), operation: null });
+    return report(out, access, given, { ...(await out.during('Revoking', revoke(access))), operation: null });
   },
 });
 

@@ -13,7 +13,14 @@ import type { Applied } from '../../../auth/effect.js';
 import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../auth/keys.js';
 import type { CommandContext } from '../command.js';
 import { refuseWithoutEffect } from './common.js';
-import { type KeyPlan, type KeyWorkflowSettings, planKeyLoss, type Recorded, takeKey } from './key-workflow.js';
+import {
+  type KeyPlan,
+  type KeyWorkflowSettings,
+  planKeyLoss,
+  type Recorded,
+  refuseFailed,
+  takeKey,
+} from './key-workflow.js';
 
 export type RotateSettings = KeyWorkflowSettings & Who & { readonly keepOld: boolean; readonly dropOld: boolean };
 
@@ -84,9 +91,9 @@ async function endOldKey(
   const { name } = given;
   const { publicKey } = known(access.deployment, 'controller', name);
   const hasNewKey = keyInFile(facts) === publicKey;
-  return takeKey(context, access, given, await planFor(context, access, name, facts, !hasNewKey), async () => {
+  return takeKey(context, access, given, await planFor(context, access, name, facts, !hasNewKey), async (guarded) => {
     if (hasNewKey) await switchKeyOn(access, name, { publicKey });
-    return dropOldKey(access, given, Date.now());
+    return dropOldKey(guarded, given, Date.now());
   });
 }
 
@@ -117,11 +124,12 @@ async function giveNextKey(
   if (given.keepOld) return { ...(await addNextKey(access, given, { kept }, Date.now())), operation: null };
   if (isOperatorMode(access.deployment)) {
     const isOnHost = storesItsKey(access, facts);
-    const revoke = () =>
-      isOnHost ? rotateOnHost(access, given, kept) : addNextKey(access, given, { kept: null }, Date.now());
+    const revoke = (guarded: Access) =>
+      isOnHost ? rotateOnHost(guarded, given, kept) : addNextKey(guarded, given, { kept: null }, Date.now());
     return takeKey(context, access, given, await planFor(context, access, name, facts, !isOnHost), revoke);
   }
-  // Only the new file shows whether the controller reads it from this folder.
+  // Only the new file shows whether the controller reads it from this folder. The other checks need not wait for that.
+  refuseFailed(given, await planFor(context, access, name, facts, false));
   refuseWithoutEffect(access, await addNextKey(access, given, { kept }, Date.now()), 'the new key is not accepted yet');
   const withBoth = readAgain(access);
   try {

@@ -114,9 +114,10 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
 }
 
 /** The command that matches the key which the console offers for this reason. */
-function remedyOf({ code, remedy, operation }: Reason): string {
+function remedyOf({ code, remedy, operation, resumable }: Reason): string {
   if (code === 'operation-running') return `${remedy}  quorate operations watch ${operation}`;
-  if (code === 'operation-failed') return `${remedy}  quorate operations resume ${operation}`;
+  if (code === 'operation-failed')
+    return `${remedy}  quorate operations ${resumable === true ? 'resume' : 'show'} ${operation}`;
   return remedy;
 }
 

@@ -5,7 +5,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
-import { accessTo, isDetour } from '../../../auth/access.js';
+import { accessTo, flagsOf, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
 import { testedSentence } from '../../../auth/effect.js';
 import { folderFlags } from '../../../auth/folder-flags.js';
@@ -221,10 +221,12 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   const access = accessTo(store, detour);
   // The operator has confirmed the removal, which is no permission to override a check of the revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
-  const revoked = await takeKey(context, access, confirmed, await planRevocation(context, access, id), async () => {
+  const revokeCommand = `quorate auth revoke controller ${id}${flagsOf(access).dirAndNats}`;
+  const plan = { ...(await planRevocation(context, access, id)), overriddenBy: revokeCommand };
+  const revoked = await takeKey(context, access, confirmed, plan, async (guarded) => {
     // The revocation must not wait for the NATS server of this host.
     await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
-    return revokeKeys(accessTo(store, detour), { role: 'controller', name: id }, Date.now());
+    return revokeKeys({ ...guarded, ...accessTo(store, detour) }, { role: 'controller', name: id }, Date.now());
   });
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
   await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
@@ -234,7 +236,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
       'operation-failed',
       `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,
       {
-        remedy: `When all NATS servers run, repeat the revocation: \`quorate auth revoke controller ${id}${folderFlags({ directory: store.directory, servers: detour }).dirAndNats}\`.`,
+        remedy: `When all NATS servers run, repeat the revocation: \`${revokeCommand}\`.`,
       },
     );
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
