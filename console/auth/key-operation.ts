@@ -30,11 +30,11 @@ export async function planKeyOperation(
   parameters: KeyParameters,
   { statuses }: ControllerFacts,
 ): Promise<OperationPlan | string> {
-  const members = statuses.filter(({ state }) => state === 'member');
+  const members = statuses.filter(({ state }) => state === 'member' || state === 'standalone');
   if (members.length === 0) return 'no member of a cluster answers';
   if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
   // With a quorum, the request waits for an election. Without one, that would only delay an emergency.
-  if (!isQuorumHeard(members)) return 'too few voters answer';
+  if (members.every(({ state }) => state === 'member') && !isQuorumHeard(members)) return 'too few voters answer';
   const plan = await withControllers(access, (client) => client.request('operation.plan', parameters));
   if (!(plan instanceof QuorateError)) return plan;
   return plan.code === 'nats-refused'

@@ -52,6 +52,7 @@ export const adopt: Workflow<ParametersOf<'adopt'>> = {
   outcome: () => 'The routers are adopted',
   controller: () => null,
   chooseTarget: ({ cluster: name }) => name,
+  worksAlone: true,
   needs: 'adoption',
   settle: (given, facts) => {
     const routers = facts.adoption?.routers ?? [];

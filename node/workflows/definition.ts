@@ -30,10 +30,9 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   chooseTarget?(facts: Facts): string | null;
   /** The controller that is to become a member, if there is one. It is probed before the checks. */
   candidate?(parameters: Parameters): string;
-  /**
-   * Additional facts that are expensive to gather, and that only some workflows need. All except `restore` are available on a
-   * standalone controller.
-   */
+  /** Whether a standalone controller can run it too. */
+  readonly worksAlone?: true;
+  /** Additional facts that are expensive to gather, and that only some workflows need. */
   readonly needs?: 'mode' | 'restore' | 'adoption';
   /** Fills in the parameters that the request left open. The operation keeps them when the leader changes. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;

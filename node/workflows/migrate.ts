@@ -41,6 +41,7 @@ export const migrate: Workflow<ParametersOf<'migrate'>> = {
   title: ({ node }) => `make ${node ?? 'the standalone controller'} the first member of a cluster`,
   outcome: ({ node }) => `${node} is the first member of a cluster`,
   controller: ({ node }) => node,
+  worksAlone: true,
   needs: 'mode',
   settle: (given, _facts, target) => ({ ...given, node: target }),
   impact: () => impactOf(1, 1),

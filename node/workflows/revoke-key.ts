@@ -32,6 +32,7 @@ export const revokeKey: Workflow<ParametersOf<'revoke-key'>> = {
   controller: ({ node }) => node,
   repeatRemedy,
   impact: ({ node }, facts) => impactWithout(facts, node),
+  worksAlone: true,
   checks: keyChecks,
   steps: keySteps,
   verifications: [serversRefuseKey, targetCutOff],

@@ -79,6 +79,7 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
   title: ({ node }) => `make ${node ?? 'the leader'} standalone again, and remove the other members`,
   outcome: ({ node }) => `${node} is standalone`,
   controller: ({ node }) => node,
+  worksAlone: true,
   needs: 'mode',
   settle: (given, _facts, target) => ({ ...given, node: target }),
   impact: () => impactOf(1, 1),

@@ -48,6 +48,7 @@ export const rotateKey: Workflow<ParametersOf<'rotate-key'>> = {
   controller: ({ node }) => node,
   repeatRemedy,
   impact: ({ node, cutsOff }, facts) => (cutsOff ? impactWithout(facts, node) : impactNow(facts)),
+  worksAlone: true,
   checks: keyChecks,
   steps: keySteps,
   verifications: [serversRefuseKey, targetConnected],

@@ -67,13 +67,6 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     sources.signals.emit('statusChanged');
   }
 
-  /** Only workflows of a cluster call this, so there is a Raft status. */
-  function raft(): RaftStatus {
-    const status = replica.status();
-    if (status === null) throw new QuorateError('standalone');
-    return status;
-  }
-
   function meta() {
     const held = storage.model.meta();
     if (held === undefined) throw new QuorateError('not-a-member');
@@ -211,7 +204,10 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       const { lastIndex, commit } = replica.status() ?? { lastIndex: applied, commit: applied };
       return { lastIndex, commit, applied };
     },
-    progress: (node) => progressOf(raft()).find(({ id }) => id === node),
+    progress: (node) => {
+      const status = replica.status();
+      return status === null ? undefined : progressOf(status).find(({ id }) => id === node);
+    },
     snapshotProgress: (node) => sources.snapshotServer.progressOf(node),
     status: (node) => {
       const heard = board.get(node);

@@ -116,8 +116,7 @@ export class OperationService {
 
   /** @throws QuorateError `standalone` */
   #checkMode(parameters: WorkflowParameters): void {
-    const { needs } = workflowOf(parameters);
-    const worksAlone = needs === 'mode' || needs === 'adoption';
+    const { worksAlone = false } = workflowOf(parameters);
     if (this.#parts.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
   }
 

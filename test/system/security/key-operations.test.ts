@@ -5,8 +5,10 @@ import path from 'node:path';
 import ava from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
 import { revokeStepName } from '../../../messaging/schemas/operations.js';
-import { hasLoopbackHosts } from '../../support/operator-mode.js';
+import { callQuorate } from '../../support/cli.js';
+import { hasLoopbackHosts, startOperatorServers } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { accepted, copyOf, ids, refused, trials, world } from './operator-world.js';
 
@@ -115,6 +117,33 @@ test('the operation of a suspended command fails, and the command then revokes n
   t.deepEqual(await trials(old), accepted);
   t.is((await auth('rotate', 'controller', 'ctrl3')).code, 0);
   t.deepEqual([await trials(old), await trials(credsOf('ctrl3'))], [refused, accepted]);
+});
+
+test('a standalone controller rotates its key in an operation, and is not cut off', async (t) => {
+  t.timeout(180_000);
+  const { store, urls } = await startOperatorServers('alone', 1);
+  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  await auth('add', 'controller', 'solo');
+  const key = copyOf(store.credsFile({ role: 'controller', name: 'solo' }));
+  const reach = ['--cluster', 'alone', '--nats', urls.join(), '--tls-ca', store.authorityFile, '--creds-file', key];
+  const solo = await startQuorate([
+    'node',
+    '--id',
+    'solo',
+    '--standalone',
+    '--data-dir',
+    temporaryDirectory('solo'),
+    ...reach,
+  ]);
+  await eventually(async () => (await auth('rotate', 'controller', 'solo', '--dry-run')).stdout.includes('Steps'), {
+    what: 'the controller to serve',
+    timeoutMs: 90_000,
+    show: solo.logs,
+  });
+  const { stdout, stderr } = await auth('rotate', 'controller', 'solo');
+  t.regex(stdout, /^✔[\s\S]*operation \S+\n$/, stderr);
+  t.regex((await auth('revoke', 'controller', 'solo', '--yes')).stderr, /check-failed\)\n +Give it a new key instead/);
+  await solo.stop();
 });
 
 test('of two voters that are revoked at the same time, one keeps its key, and writes go on', async (t) => {

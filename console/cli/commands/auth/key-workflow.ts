@@ -60,7 +60,9 @@ export async function planKeyLoss(
 export async function planRevocation(context: CommandContext, access: Access, id: string): Promise<KeyPlan> {
   const facts = await context.out.during('Asking the controllers', askControllers(access, id));
   const parameters = { workflow: 'revoke-key', node: id } as const;
-  const remedy = `Remove ${id} before you revoke its key: \`quorate members remove ${id}\`.`;
+  const remedy = facts.statuses.some(({ node, state }) => node === id && state === 'standalone')
+    ? `Give it a new key instead: \`quorate auth rotate controller ${id}${flagsOf(access).dirAndNats}\`.`
+    : `Remove ${id} before you revoke its key: \`quorate members remove ${id}\`.`;
   if (!wasRevoked(access.deployment, { role: 'controller', name: id }))
     return planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) });
   // A repeated revocation only brings it to the servers that were away, so no check may stop it.
