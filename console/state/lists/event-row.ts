@@ -33,7 +33,7 @@ function describe(event: QuorateEvent): { readonly level: Level; readonly type: 
   switch (event.namespace) {
     case 'cluster':
       return {
-        level: clusterLevel(event.eventType),
+        level: clusterLevel(event),
         type: event.eventType,
         sentence: event.message ?? clusterSentence(event),
       };
@@ -80,7 +80,9 @@ const okTypes: ReadonlySet<string> = new Set([
   'operation.finished',
 ]);
 
-function clusterLevel(type: string): Level {
+function clusterLevel({ eventType: type, operation }: Extract<QuorateEvent, { namespace: 'cluster' }>): Level {
+  if (operation?.state === 'failed') return 'warn';
+  if (operation?.state === 'cancelled') return 'info';
   if (badTypes.has(type)) return 'bad';
   if (warnTypes.has(type)) return 'warn';
   return okTypes.has(type) ? 'ok' : 'info';
