@@ -403,12 +403,12 @@ test(`${onlyUnderstood}: a router whose versions the controllers do not understa
   const cluster = await clusterFor(t);
   const logged: unknown[] = [];
   const { client, alarms } = await router(t, cluster, {
-    protocol: { min: 7, max: 9 },
+    protocol: { min: 97, max: 99 },
     log: (_level, _message, fields) => logged.push(fields?.['details']),
   });
   await eventually(() => client.phase === 'refused', { what: 'the refusal' });
   t.deepEqual(logged.filter((details) => details !== undefined).at(-1), ['Upgrade the controllers.']);
-  t.regex(alarms.find((alarm) => alarm.code === 'router.hello.refused')?.message ?? '', /7 to 9/);
+  t.regex(alarms.find((alarm) => alarm.code === 'router.hello.refused')?.message ?? '', /97 to 99/);
   await eventually(() => cluster.routerEvents('r1').includes('router-hello-refused'), { what: 'the event' });
   const [view] = cluster.controller('n1').service?.routers() ?? [];
   t.like(view, { id: 'r1', online: false, refused: { code: 'unsupported-version' } });

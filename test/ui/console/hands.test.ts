@@ -214,10 +214,10 @@ test('every workflow of the contract is offered where it makes sense', (t) => {
       ),
     ].map(({ parameters }) => parameters.workflow),
   );
-  // A learner is made a voter, and a restore needs a file: those are offered by their own screens.
+  // A learner is made a voter, and a restore needs a file: those are offered by their own screens. Keys need the folder.
   const all = workflowParametersSchema.options.map((option) => option.shape.workflow.value);
   t.deepEqual(
     all.filter((workflow) => !offered.has(workflow)),
-    ['promote', 'restore'],
+    ['promote', 'restore', 'revoke-key', 'rotate-key'],
   );
 });

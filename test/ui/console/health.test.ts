@@ -7,6 +7,7 @@ import { insecurityOf } from '../../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { lagOf, membersOf } from '../../../messaging/health/members.js';
 import type { NodeStatus, ProgressView } from '../../../messaging/index.js';
+import { supportedVersions } from '../../../messaging/protocol.js';
 import { firstDisagreement } from '../../support/agreement.js';
 import { blankStatus, freshState, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 
@@ -375,7 +376,7 @@ test('a blank, a removed and a damaged controller are said to be what they are',
 });
 
 test('in a rolling upgrade it says who is behind, and what waits for them; after it, nothing', (t) => {
-  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: { min: 1, max: 6 } });
+  const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: supportedVersions });
   const [mixed] = judgeHealth(hearing(statusOf('n1'), upgraded('n2'), statusOf('n3'))).reasons;
   t.is(mixed?.code, 'mixed-versions');
   t.is(
