@@ -1,8 +1,9 @@
 /** Carries out what the plan has: does things to controllers, links, clocks, disks and the membership. */
 
 import { isLater, lastPromising } from '../../../node/raft/data-loss.js';
+import { isVoter } from '../../../node/raft/index.js';
 import type { ConfChange, Configuration, MembershipChange, NodeId } from '../../../node/raft/types.js';
-import { isRemovedBy, isSameConfiguration } from './checker.js';
+import { generationIn, isRemovedBy, isSameConfiguration } from './checker.js';
 import { membershipContext, type SimulatedController } from './controller.js';
 import type { DiskImage } from './disk.js';
 import { Operations } from './operations.js';
@@ -549,12 +550,20 @@ export class Faults {
     const { hardState, entries, point, pasts } = image;
     const continues = pasts.find((each) => each.id === id)?.life ?? image.incarnation;
     const end = { term: hardState.term, index: point.index + entries.length };
-    const voters = this.#world.checker.lastConfiguration?.voters ?? [];
-    return voters.every((voter) => {
-      const past = this.#world.byId
-        .get(voter)
-        ?.disk.pasts.find((each) => each.id === id && (each.generation ?? 0) === generation);
-      return voter === id || (past !== undefined && (lastPromising(past) > continues || isLater(past, end)));
+    const { checker, byId, controllers } = this.#world;
+    const voters = (checker.lastConfiguration?.voters ?? []).filter((voter) => voter !== id);
+    // The copy may still count on the vote of a directory that was removed since.
+    const held = image.model.meta()?.configuration;
+    const former = controllers.filter(
+      (each) =>
+        held !== undefined &&
+        each.id !== id &&
+        isVoter(held, each.id) &&
+        each.generation === generationIn(held, each.id),
+    );
+    return [...voters.map((voter) => byId.get(voter)), ...former].every((voter) => {
+      const past = voter?.disk.pasts.find((each) => each.id === id && (each.generation ?? 0) === generation);
+      return past !== undefined && (lastPromising(past) > continues || isLater(past, end));
     });
   }
 
