@@ -1,8 +1,7 @@
 /**
  * The connection to NATS of release 0.1.0, for programs that were written against it. It is a connection of version 2 of the
  * client library, whose statuses, errors, services and JetStream differ from those of its successor. Quorate itself never uses it,
- * so that library is loaded only when `connectNats` is called. The two released values come from its small modules of constants
- * and headers.
+ * so that library is loaded only when a program calls `connectNats`, or creates headers for such a connection.
  */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
@@ -11,8 +10,7 @@ import { asConnectionError, type ConnectionOptions, openConnection, toNatsOption
 import { hostOf } from './security.js';
 
 export type { Msg, NatsConnection, Service, Subscription } from 'nats-2';
-export { Events as NatsEvents } from 'nats-2/lib/nats-base-client/core.js';
-export { headers as natsHeaders } from 'nats-2/lib/nats-base-client/headers.js';
+export { NatsEvents, natsHeaders } from './legacy-v2-values/index.js';
 
 /** The library takes a server for dead after two pings without an answer. */
 const pingIntervalMs = 2_000;

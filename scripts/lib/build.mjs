@@ -1,10 +1,12 @@
 // Compiles and packs the program into dist/ if a source was added, changed or removed since the last build.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fail, root, run, step } from './say.mjs';
 
 const sourceFolders = ['messaging', 'node', 'console', 'test'];
+/** JavaScript with its own declarations, which the compiler does not copy. */
+const copiedFolder = 'messaging/nats/legacy-v2-values';
 const stamp = path.join(root, 'dist', '.built');
 
 function filesBelow(folder) {
@@ -23,7 +25,7 @@ function fingerprint() {
   );
   const sources = sourceFolders
     .flatMap((folder) => filesBelow(path.join(root, folder)))
-    .filter((file) => /\.tsx?$/.test(file));
+    .filter((file) => /\.(tsx?|c?js)$/.test(file));
   for (const file of [...configuration, ...sources].sort((one, other) => (one < other ? -1 : 1))) {
     const { size, mtimeMs } = statSync(file);
     hash.update(`${path.relative(root, file)} ${size} ${mtimeMs}\n`);
@@ -63,6 +65,7 @@ export function compileAndPack(project) {
   const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
   const compiled = run(process.execPath, [compiler, '--project', path.join(root, project)]);
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
+  cpSync(path.join(root, copiedFolder), path.join(root, 'dist', copiedFolder), { recursive: true });
   const packed = run(process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);
 }

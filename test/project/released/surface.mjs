@@ -170,9 +170,6 @@ const explained = [
   },
   // Optional fields at the end of a Raft message: the old ones keep their places, and code without the new ones compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
-  // The same objects, from the modules of that library that define them: see lazy-legacy.test.ts.
-  { where: 'exports › NatsEvents', holds: (_was, is) => is === 'from nats-2/lib/nats-base-client/core.js' },
-  { where: 'exports › natsHeaders', holds: (_was, is) => is === 'from nats-2/lib/nats-base-client/headers.js' },
   // More types of events: the old ones are all there.
   {
     where: 'exports › clusterEventTypes',

@@ -4,19 +4,20 @@ import test from 'ava';
 import { Events, headers } from 'nats-2';
 import { NatsEvents, natsHeaders } from '../../../messaging/nats/legacy-v2-connection.js';
 
-test('importing the library loads only the constants and headers of nats-2', (t) => {
+test('importing the library loads no module of nats-2', (t) => {
   const program = `
     import { createRequire } from 'node:module';
     await import(${JSON.stringify(new URL('../../../messaging/index.js', import.meta.url))});
     const loaded = Object.keys(createRequire(import.meta.url).cache).filter((path) => path.includes('/nats-2/'));
     console.log(loaded.map((path) => path.split('/').at(-1)).sort().join(' '));`;
   const printed = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
-  t.is(printed, 'core.js encoders.js headers.js nuid.js\n');
+  t.is(printed, '\n');
 });
 
 test('NatsEvents and natsHeaders are those of nats-2', (t) => {
-  t.is(NatsEvents, Events);
+  t.deepEqual(NatsEvents, Events);
   const reconnect: NatsEvents.Reconnect = Events.Reconnect;
   t.is(NatsEvents.Reconnect, reconnect);
-  t.is(natsHeaders, headers);
+  t.deepEqual(natsHeaders(503, 'No Responders'), headers(503, 'No Responders'));
+  t.throws(() => natsHeaders().set('a b', 'c'), { code: 'BAD_HEADER' });
 });
