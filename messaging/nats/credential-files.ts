@@ -3,7 +3,7 @@
  * otherwise look like a server that refuses. They are read again at each attempt to connect, so renewed ones need no restart.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
 import { shellWord } from '../text/shell-word.js';
 import { readTextFile } from '../text/text-file.js';
@@ -21,6 +21,12 @@ export interface TlsMaterial {
   readonly ca: string | undefined;
   readonly cert: string | undefined;
   readonly key: string | undefined;
+}
+
+/** Equal for two paths that lead to the same file, and different for a copy. Undefined if the file is missing. */
+export function fileIdOf(file: string): string | undefined {
+  const stats = statSync(file, { bigint: true, throwIfNoEntry: false });
+  return stats === undefined ? undefined : `${stats.ino}-${stats.ctimeNs}`;
 }
 
 /**

@@ -523,6 +523,8 @@ export const apiVerbs = {
       publicKey: z.string().nullable(),
       /** Whether the controller has a creds file that it can replace. */
       mayReplace: z.boolean(),
+      /** Inode and time of change of the file, by which a client on the same machine recognises it. */
+      fileId: z.string().optional(),
     }),
   },
   'key.create': {

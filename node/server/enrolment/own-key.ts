@@ -6,7 +6,7 @@ import { accessSync, constants, realpathSync, renameSync, rmSync } from 'node:fs
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
-import { readCreds, readSeed } from '../../../messaging/nats/credential-files.js';
+import { fileIdOf, readCreds, readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
@@ -27,7 +27,13 @@ export class OwnKey {
   }
 
   describe(): ApiResult<'key.get'> {
-    return { publicKey: this.#keyInFile(), mayReplace: this.#replaceableFile() !== null };
+    const { credsFile, nkeySeedFile } = this.#context.config.nats;
+    const file = credsFile ?? nkeySeedFile;
+    return {
+      publicKey: this.#keyInFile(),
+      mayReplace: this.#replaceableFile() !== null,
+      fileId: file === undefined ? undefined : fileIdOf(file),
+    };
   }
 
   /** Returns the same key until it is used, so that a repeated request changes nothing. @throws QuorateError `not-writable` */

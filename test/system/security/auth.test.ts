@@ -219,6 +219,8 @@ test.serial('a controller whose key is exchanged goes on by itself', async (t) =
   const { auth, client, controller, store, secured } = await running;
   const seedFile = store.seedFile({ role: 'controller', name: 'ctrl1' });
   const old = readFileSync(seedFile, 'utf8');
+  const dryRun = await callQuorate(['auth', 'rotate', 'controller', 'ctrl1', '--dry-run', '--json', ...auth]);
+  t.like(JSON.parse(dryRun.stdout), { mayRun: true }, 'it reads its seed from the folder, so it would not be cut off');
   const kept = await run('auth', 'rotate', 'controller', 'ctrl1', '--keep-old', ...auth, '--json');
   t.like(JSON.parse(kept.stdout), { seen: true, oldKeyIsGood: true }, kept.stderr);
   t.notRegex(kept.stdout + kept.stderr, seedPattern);

@@ -153,6 +153,7 @@ step(
     t.true(existsSync(seedHere));
     t.regex((await auth('revoke', 'controller', 'ctrl2')).stdout, /^✔/, 'it never was a member');
 
+    t.regex((await auth('rotate', 'controller', 'ctrl1', '--dry-run')).stdout, /no quorum[\s\S]*It cannot start/);
     t.regex((await auth('rotate', 'controller', 'ctrl1')).stderr, /its new key is in[\s\S]*--drop-old/);
     t.is((await admin('members')).code, 0);
     copyFileSync(seedHere, seedOnHost);

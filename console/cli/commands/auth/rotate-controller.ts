@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { ok } from '../../../../messaging/finding.js';
+import { fileIdOf } from '../../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { readTextFile } from '../../../../messaging/text/text-file.js';
@@ -28,6 +29,12 @@ const keyInFile = ({ key }: ControllerFacts): string | null => (key === null || 
 
 const storesItsKey = ({ deployment }: Access, { key }: ControllerFacts): boolean =>
   isOperatorMode(deployment) && key !== null && key !== 'older' && key.mayReplace;
+
+/** With static keys, a controller that reads its seed from this folder has the new key as soon as it is written. */
+function readsFolder(access: Access, who: Who, { key }: ControllerFacts): boolean {
+  if (isOperatorMode(access.deployment) || key === null || key === 'older') return false;
+  return key.fileId !== undefined && key.fileId === fileIdOf(keyPathOf(access, who));
+}
 
 const readAgain = (access: Access): Access => ({ ...access, deployment: access.store.read() });
 
@@ -75,7 +82,8 @@ export async function planRotation(
   const { publicKey, previousKey } = known(access.deployment, 'controller', name);
   if (previousKey === null && (keepOld || dropOld)) return null;
   const facts = await context.out.during('Asking the controllers', askControllers(access, name));
-  const endsInUse = dropOld ? keyInFile(facts) !== publicKey : !keepOld && !storesItsKey(access, facts);
+  const getsNextKey = storesItsKey(access, facts) || readsFolder(access, given, facts);
+  const endsInUse = dropOld ? keyInFile(facts) !== publicKey : !keepOld && !getsNextKey;
   // A third key ends one of the two that an unfinished rotation has left.
   const endsUnknown = previousKey !== null && ![publicKey, previousKey].includes(keyInFile(facts) ?? '');
   return planFor(context, access, name, facts, endsInUse || endsUnknown);
@@ -128,7 +136,7 @@ async function giveNextKey(
       isOnHost ? rotateOnHost(guarded, given, kept) : addNextKey(guarded, given, { kept: null }, Date.now());
     return takeKey(context, access, given, await planFor(context, access, name, facts, !isOnHost), revoke);
   }
-  // Only the new file shows whether the controller reads it from this folder. The other checks need not wait for that.
+  // The old key ends only if the controller is seen to have the new one. The other checks need not wait for that.
   refuseFailed(given, await planFor(context, access, name, facts, false));
   refuseWithoutEffect(access, await addNextKey(access, given, { kept }, Date.now()), 'the new key is not accepted yet');
   const withBoth = readAgain(access);
