@@ -4,8 +4,9 @@ import type { Role } from '../../../nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
-import { findingLines } from '../../output/operation-lines.js';
+import { checkLines } from '../../output/operation-lines.js';
 import { defineCommand, defineGroup } from '../command.js';
+import { verboseSetting } from '../operations/verbose.js';
 import { connectionOptions } from '../session.js';
 
 export const checkGroup = defineGroup({
@@ -84,6 +85,7 @@ export const checkNatsCommand = defineCommand({
       defaultText: '5s',
       schema: durationMs(1, 600_000).default(5_000),
     }),
+    verbose: verboseSetting(),
   },
   examples: [
     { comment: 'On the host of a controller or router, as root', line: 'quorate check nats' },
@@ -132,7 +134,7 @@ export const checkNatsCommand = defineCommand({
           : warnings > 0
             ? `${out.style('warn', '▲')} ${servers}: no problem, ${plural(warnings, 'warning')}`
             : `${out.style('good', '✔')} ${servers}: everything that ${role} ${name} needs works`;
-      out.print([...findingLines(out, findings), '', verdict].join('\n'));
+      out.print([...checkLines(out, findings, given.verbose), '', verdict].join('\n'));
     }
     return wrong === 0 ? 0 : 1;
   },
