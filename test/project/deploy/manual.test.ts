@@ -10,7 +10,7 @@ import { type RunningProcess, startProcess } from '../../support/process.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
-import { type Block, blocksOf, Reader } from '../hosts/manual.js';
+import { type Block, blocksOf, Reader, textBlockOf } from '../hosts/manual.js';
 
 const refused = machinesRefused('systemd');
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
@@ -176,11 +176,13 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   const first = await host(1);
   await first.succeed("sed -i 's/keep: 28/keep: 7 # ours/' /etc/quorate/quorate.yaml");
   await first.succeed('echo \'http: "127.0.0.1:8222"\' >>/etc/quorate/nats/local.conf; cp ctrl1.bundle old.bundle');
+  await first.succeed(`cat >>/etc/quorate/nats/local.conf <<'END'\n${textBlockOf('deployment.md', 'websocket {')}END`);
   t.regex(await follow(t, section('Renew the certificates')), /write \/etc\/quorate\/nats\/server\.pem/);
   t.regex(await first.succeed('cat /etc/quorate/quorate.yaml'), /10\.0\.0\.4[\s\S]*keep: 7 # ours/);
   await first.succeed('journalctl --unit quorate-nats | grep "http monitor on 127.0.0.1:8222"');
   await refuses(t, first, 'quorate deploy install old.bundle', /a later bundle of ctrl1 is installed/);
   await sees('quorate status', /Healthy: 3 of 3/);
+  await sees('quorate status --nats wss://10.0.0.1:8443', /Healthy: 3 of 3/);
 });
 
 chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry invalid settings', async (t) => {

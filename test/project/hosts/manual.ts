@@ -28,8 +28,18 @@ export interface Block {
   readonly lines: readonly Line[];
 }
 
+const textOf = (page: string): string => readFileSync(path.join(checkoutRoot, 'docs', page), 'utf8');
+
+/** The block that is not commands, but text to put into a file, and begins with these words. */
+export function textBlockOf(page: string, beginning: string): string {
+  const bodies = [...textOf(page).matchAll(/^```text\n([\s\S]*?)^```/gm)].map(([, body = '']) => body);
+  const found = bodies.find((body) => body.startsWith(beginning));
+  if (found === undefined) throw new Error(`${page} has no block that begins with "${beginning}"`);
+  return found;
+}
+
 export function blocksOf(page: string): readonly Block[] {
-  const text = readFileSync(path.join(checkoutRoot, 'docs', page), 'utf8');
+  const text = textOf(page);
   let heading = '';
   return [...text.matchAll(/^#+ (.*)$|^```(\w*)\n([\s\S]*?)^```/gm)].flatMap(([, title, language, body = '']) => {
     heading = title ?? heading;
