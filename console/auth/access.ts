@@ -1,5 +1,5 @@
 /** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
-import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import { type ApiClient, type ApiClientOptions, createApiClient } from '../../messaging/api-client.js';
 import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import { addressOf } from '../../messaging/nats/server-order.js';
@@ -84,33 +84,25 @@ export function connectAs(access: Access, who: Asker, waitForServer = false): Pr
   return connectWith(access, { ...keyFileOf(access, who), inbox, waitForServer });
 }
 
+interface ClientOptions extends Pick<ApiClientOptions, 'origin' | 'timeoutMs'> {
+  readonly who?: Asker;
+}
+
 /** Runs `work` with a client of the controllers. Returns the error instead of throwing it, because most callers go on without. */
 export async function withControllers<T>(
   access: Access,
   work: (client: ApiClient, connection: NatsConnection) => Promise<T>,
-  who = registrar,
+  { who = registrar, origin, timeoutMs = requestMaxMs }: ClientOptions = {},
 ): Promise<T | QuorateError> {
   const { cluster } = access.deployment;
   try {
     const connection = await connectAs(access, who);
     try {
-      return await work(createApiClient({ connection, cluster, from: who.name, timeoutMs: requestMaxMs }), connection);
+      return await work(createApiClient({ connection, cluster, from: who.name, origin, timeoutMs }), connection);
     } finally {
       await connection.close();
     }
   } catch (error) {
     return toQuorateError(error);
-  }
-}
-
-export type Trial = 'accepted' | 'refused' | 'away';
-
-/** Whether one server accepts a key. */
-export async function tryKey(access: Access, server: string, key: KeyFile): Promise<Trial> {
-  try {
-    await (await connectWith(access, { ...key, servers: [server] })).close();
-    return 'accepted';
-  } catch (error) {
-    return toQuorateError(error).code === 'nats-refused' ? 'refused' : 'away';
   }
 }

@@ -49,6 +49,12 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, before + remedy)];
 }
 
+/** The cluster may be working, and only its leader knows whether another operation or revocation is under way. */
+export function uncheckedByLeader({ message }: Error): Finding {
+  const sentence = `A quorum answers, but no leader has run its checks: ${message.replace(/\.$/, '')}.`;
+  return fail('leader-answers', sentence, 'Check `quorate status`, and run the command again.');
+}
+
 export function isQuorumHeard(members: readonly NodeStatus[]): boolean {
   const configuration = configurationOf(factsOf(members))?.configuration;
   return (

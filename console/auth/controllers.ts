@@ -51,7 +51,7 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
         .filter((name) => wasRevoked(access.deployment, { role: 'controller', name }));
       return { statuses, unreachable: null, revoked, serverVersion: connection.info?.version ?? '', key };
     },
-    who,
+    { who },
   );
   return facts instanceof QuorateError
     ? { statuses: [], unreachable: facts.message, revoked: [], serverVersion: '', key: null }

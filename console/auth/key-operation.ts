@@ -3,7 +3,7 @@
  * verifies the effect. This process revokes the key when the leader has reached that step, because only it has the signing key.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ApiClient, createApiClient } from '../../messaging/api-client.js';
+import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import type { FeatureGate } from '../../messaging/feature-gates.js';
 import {
@@ -14,7 +14,7 @@ import {
   type OperationView,
   revokeStepName,
 } from '../../messaging/schemas/operations.js';
-import { type Access, connectAs, flagsOf, registrar, withControllers } from './access.js';
+import { type Access, flagsOf, withControllers } from './access.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';
 import { type Applied, testedSentence } from './effect.js';
@@ -24,22 +24,20 @@ const reportEveryMs = 100;
 /** Long enough for several elections. */
 const leaderMaxMs = 20_000;
 
-/** The leader's plan, or the reason why the cluster cannot run the operation. */
+/** The leader's plan, or the reason why the cluster cannot run the operation. An error: it could, but no leader has answered. */
 export async function planKeyOperation(
   access: Access,
   parameters: KeyParameters,
   { statuses }: ControllerFacts,
-): Promise<OperationPlan | string> {
+): Promise<OperationPlan | string | QuorateError> {
   const members = statuses.filter(({ state }) => state === 'member' || state === 'standalone');
   if (members.length === 0) return 'no member of a cluster answers';
   if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
   // With a quorum, the request waits for an election. Without one, that would only delay an emergency.
   if (members.every(({ state }) => state === 'member') && !isQuorumHeard(members)) return 'too few voters answer';
   const plan = await withControllers(access, (client) => client.request('operation.plan', parameters));
-  if (!(plan instanceof QuorateError)) return plan;
-  return plan.code === 'nats-refused'
-    ? `NATS does not permit it before \`quorate auth push${flagsOf(access).dirAndNats}\``
-    : plan.message;
+  const isForbidden = plan instanceof QuorateError && plan.code === 'nats-refused';
+  return isForbidden ? `NATS does not permit it before \`quorate auth push${flagsOf(access).dirAndNats}\`` : plan;
 }
 
 export interface KeyWork<Result extends Applied> {
@@ -60,24 +58,15 @@ export async function runKeyOperation<Result extends Applied>(
   access: Access,
   work: KeyWork<Result>,
 ): Promise<{ readonly result: Result; readonly operation: string } | QuorateError> {
-  const connection = await connectAs(access, registrar).catch(toQuorateError);
-  if (connection instanceof QuorateError) return connection;
-  try {
-    const { cluster } = access.deployment;
-    const client = createApiClient({
-      connection,
-      cluster,
-      from: registrar.name,
-      origin: work.origin,
-      timeoutMs: leaderMaxMs,
-    });
-    const ready = await start(client, work).catch((error: unknown) => notStarted(work.parameters.node, error));
-    return ready instanceof QuorateError
-      ? ready
-      : { result: await finish(client, access, work, ready), operation: ready.id };
-  } finally {
-    await connection.close();
-  }
+  const run = async (client: ApiClient) => {
+    const ready = await start(client, work);
+    const [finished] = await Promise.allSettled([finish(client, access, work, ready)]);
+    return { finished, operation: ready.id };
+  };
+  const ran = await withControllers(access, run, { origin: work.origin, timeoutMs: leaderMaxMs });
+  if (ran instanceof QuorateError) return notStarted(work.parameters.node, ran);
+  if (ran.finished.status === 'rejected') throw ran.finished.reason;
+  return { result: ran.finished.value, operation: ran.operation };
 }
 
 const working: KeyReport = { state: 'working', sentence: '' };
@@ -180,7 +169,7 @@ function notStarted(node: string, error: unknown): QuorateError {
   const cause = toQuorateError(error);
   if (cause.code === 'check-failed' || cause.code === 'operation-failed') return cause;
   return new QuorateError('operation-failed', `the key of ${node} is still valid: ${cause.message}`, {
-    remedy: 'Check `quorate status`, and run the command again. Without a leader, it works without an operation.',
+    remedy: 'Check `quorate status`, and run the command again. Without a quorum, it works without an operation.',
     cause,
   });
 }

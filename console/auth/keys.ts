@@ -74,13 +74,12 @@ async function applyChange(access: Access, who: Who, make: (held: Deployment) =>
   if (!isOperatorMode(access.deployment)) return changeAndReload(access, make, now);
   const keysIn = ({ identities }: Deployment): readonly string[] =>
     identities.filter(({ role, name }) => role === who.role && name === who.name).flatMap(keysOf);
-  const { push, leavesWith } = await operatorMode();
-  const leaves = who.role === 'router' ? leavesWith(access.deployment, who.name) : [];
+  const { push } = await operatorMode();
   const change = (held: Deployment) => {
     const deployment = make(held);
     return { deployment, keys: keysIn(held).filter((key) => !keysIn(deployment).includes(key)) };
   };
-  return push(access, { change, leaves }, now);
+  return push(access, { change }, now);
 }
 
 export interface Revoked extends Applied {

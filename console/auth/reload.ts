@@ -4,10 +4,11 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { tryLogin } from '../../messaging/nats/login-trial.js';
 import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { commandLineOf } from '../cli/commands/demo/processes.js';
-import { type Access, tryKey } from './access.js';
+import { type Access, commonOptions } from './access.js';
 import { type Deployment, withoutExpired } from './deployment.js';
 import type { Applied, Reload, ServerEffect } from './effect.js';
 import { accountsConfiguration, fileNames } from './nats-config.js';
@@ -63,7 +64,7 @@ export async function changeAndReload(
       const servers = await Promise.all(
         access.servers.map(async (server) => ({
           server,
-          state: states[await tryKey(access, server, { nkeySeedFile })],
+          state: states[(await tryLogin(server, { ...commonOptions(access), nkeySeedFile })).outcome],
         })),
       );
       const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);

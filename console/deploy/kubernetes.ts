@@ -52,8 +52,7 @@ export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now
 
 function natsFilesOf(store: AuthStore, plan: KubernetesPlan, now: number): readonly FileText[] {
   const service = `${natsName}.${plan.namespace}.svc`;
-  // The loopback names are for `kubectl port-forward`.
-  const alsoNamed = [...natsHostsOf(plan), ...plan.externalHosts, natsName, 'localhost', '127.0.0.1'];
+  const alsoNamed = [...natsHostsOf(plan), ...plan.externalHosts, natsName];
   const server = {
     host: service,
     name: '$POD_NAME',

@@ -70,7 +70,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   }
 }
 
-async function connect(options: NatsOptions): Promise<NatsConnection> {
+export async function connect(options: NatsOptions): Promise<NatsConnection> {
   return usesWebSockets([options.servers ?? []].flat()) ? connectWebSocket(options) : connectTcp(options);
 }
 

@@ -1,9 +1,9 @@
 /**
  * Tests whether one NATS server enforces a revocation. The seed of a revoked key is often not at hand, so the same push revokes a
- * key that was made for the test. A refusal counts only if the server accepts a second key of the same signer.
+ * key that was made for the test. A refusal counts only if the same server accepts a second key of the same signer.
  */
-import { toQuorateError } from '../errors.js';
-import { type ConnectionOptions, openConnection } from './connection.js';
+import type { ConnectionOptions } from './connection.js';
+import { tryLogin } from './login-trial.js';
 
 /** The texts of two creds files. Neither key is allowed to do anything that a controller would act on. */
 export interface TrialKeys {
@@ -14,32 +14,23 @@ export interface TrialKeys {
 export interface RevocationTrial {
   /** `applied`: the server refuses the revoked key and accepts the other. `away`: no test was possible. */
   readonly state: 'applied' | 'outdated' | 'away';
-  /** The server's own name; null unless it has accepted one of the keys. */
+  /** The name of the server that was tested; null unless it has accepted one of the keys. */
   readonly name: string | null;
 }
 
 type Options = Pick<ConnectionOptions, 'name' | 'tls' | 'connectTimeoutMs'>;
 
-export async function tryRevocation(server: string, keys: TrialKeys, options: Options): Promise<RevocationTrial> {
-  const withRevoked = await connectOnce(server, keys.revoked, options);
-  if (withRevoked === 'away') return { state: 'away', name: null };
-  if (withRevoked !== 'refused') return { state: 'outdated', name: withRevoked.name };
-  const withValid = await connectOnce(server, keys.valid, options);
-  if (withValid === 'away') return { state: 'away', name: null };
-  return withValid === 'refused' ? { state: 'outdated', name: null } : { state: 'applied', name: withValid.name };
-}
+/** Behind a load balancer, it takes several logins to reach the same server again. */
+const loginsMax = 16;
 
-async function connectOnce(
-  server: string,
-  creds: string,
-  options: Options,
-): Promise<{ readonly name: string } | 'refused' | 'away'> {
-  try {
-    const connection = await openConnection({ ...options, servers: [server], creds });
-    const name = connection.info?.server_name ?? server;
-    await connection.close();
-    return { name };
-  } catch (error) {
-    return toQuorateError(error).code === 'nats-refused' ? 'refused' : 'away';
+export async function tryRevocation(server: string, keys: TrialKeys, options: Options): Promise<RevocationTrial> {
+  const { outcome, name } = await tryLogin(server, { ...options, creds: keys.revoked });
+  if (outcome !== 'refused') return { state: outcome === 'accepted' ? 'outdated' : 'away', name };
+  for (let logins = 0; logins < loginsMax; logins += 1) {
+    const valid = await tryLogin(server, { ...options, creds: keys.valid });
+    if (valid.outcome === 'away') break;
+    if (valid.name === name)
+      return valid.outcome === 'accepted' ? { state: 'applied', name } : { state: 'outdated', name: null };
   }
+  return { state: 'away', name: null };
 }

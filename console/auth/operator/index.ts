@@ -8,7 +8,7 @@ export { readAccount } from './account.js';
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
 export { hostFolder, renewCertificates } from './host-folders.js';
 export { addIdentity, controllerFiles, issueCreds, signIdentity } from './identities.js';
-export { createLeaf, knownLeaf, leafFolder, leafOf, leavesWith, withLeaf } from './leaf.js';
+export { createLeaf, knownLeaf, leafFolder, leafOf, withLeaf } from './leaf.js';
 export { push } from './push.js';
 export { issueToken, revokeRouter, synchronise } from './routers.js';
 export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -47,10 +47,6 @@ export function withLeaf(deployment: Deployment, name: string, leaf: Leaf | null
   return { ...deployment, leaves: leaf === null ? others : [...others, leaf] };
 }
 
-export function leavesWith({ leaves = [] }: Deployment, router: string): readonly Leaf[] {
-  return leaves.filter(({ routers }) => routers.includes(router));
-}
-
 /** Writes the folder of a leaf, with a new link. An earlier link stays valid until it is revoked. */
 export async function createLeaf(store: AuthStore, given: NewLeaf, now: number): Promise<Leaf> {
   const { name, host, routers } = given;

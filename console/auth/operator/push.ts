@@ -9,7 +9,7 @@ import { createKeyPair, type KeyPair } from '../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
 import { formatCount } from '../../../messaging/text/words.js';
 import type { Access } from '../access.js';
-import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } from '../deployment.js';
+import { type Deployment, inOperatorMode, type OperatorDeployment } from '../deployment.js';
 import type { Applied, ServerEffect } from '../effect.js';
 import {
   accountName,
@@ -26,8 +26,8 @@ import { connectSystem, leafServerName, lookUp, send } from './system.js';
 export interface Push {
   /** Changes the record, and names the keys to revoke. If it throws, nothing is changed. */
   readonly change: (held: OperatorDeployment) => { readonly deployment: Deployment; readonly keys: readonly string[] };
-  /** Leaf nodes that must enforce the push too. */
-  readonly leaves?: readonly Leaf[];
+  /** The keys are links of leaf nodes, which only the cluster's servers accept. Any other key works at every leaf node too. */
+  readonly revokesLinks?: boolean;
   /** Also brings the permissions of the roles up to date. The servers then disconnect all clients of a changed role once. */
   readonly renewsScopes?: boolean;
 }
@@ -50,21 +50,18 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
       await store.change(now, (held) => sign(access, held, wanted, found, probe.publicKey)),
       'a push',
     );
-    const { leaves = [] } = wanted;
+    const leaves = wanted.revokesLinks === true ? [] : (changed.leaves ?? []);
     const leafNames = leaves.map(({ name }) => leafServerName(name));
     const confirmed = first === null ? Promise.resolve([]) : send(first, changed.trust.accountJwt, leafNames);
     const keys = { revoked: await trialCreds(access, probe), valid: await trialCreds(access, createKeyPair()) };
     const pushed = { access, deployment: changed, keys };
     const ofLeaves = Promise.all(leaves.map((leaf) => testLeaf(pushed, leaf, confirmed)));
     const tested = await Promise.all(
-      servers.map(async (server, at): Promise<ServerEffect> => {
-        const connection = (await connecting[at]?.catch(() => null)) ?? null;
-        return connection === null ? { server, state: 'away' } : testServer(pushed, server, connection);
-      }),
+      servers.map(async (server, at) => testServer(pushed, server, (await connecting[at]?.catch(() => null)) ?? null)),
     );
     // Several addresses may lead to one server, which must not stand in for the others.
-    const names = (await connections).map((each, at) => each?.info?.server_name ?? servers[at] ?? '');
-    const distinct = tested.filter((_effect, at) => names.indexOf(names[at] ?? '') === at);
+    const names = tested.map(({ name }) => name);
+    const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);
     const addresses = distinct.map(({ server }) => server);
     const others = first === null ? [] : await testOthers(pushed, first, { addresses, names });
     return appliedOf(access, first !== null, [...distinct, ...others, ...(await ofLeaves)]);

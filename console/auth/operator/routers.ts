@@ -17,7 +17,6 @@ import type { Applied } from '../effect.js';
 import { notInFolder, routerHasKey } from '../folder-flags.js';
 import { allOfKind, type Marked, markRevoked, routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
-import { leavesWith } from './leaf.js';
 import { push } from './push.js';
 import { signingSeed } from './signing-keys.js';
 import { connectedKeys } from './system.js';
@@ -68,9 +67,8 @@ export async function revokeRouter(access: Access, router: string, now: number):
     return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
   });
   if (marked === null) throw notInFolder(`router ${router}`);
-  const leaves = leavesWith(deployment, router);
   const revoke = (signed: readonly string[]): Promise<Applied> =>
-    push(access, { leaves, change: (held) => withoutRouter(held, router, signed, now) }, now);
+    push(access, { change: (held) => withoutRouter(held, router, signed, now) }, now);
   const applied = await revoke(marked instanceof QuorateError ? [] : keysOfRouter(marked.entity));
   store.removeKey({ role: 'router', name: router });
   // The model lacks a key after a restore of an older snapshot, or if its tag was deleted.
@@ -114,12 +112,7 @@ export async function synchronise(access: Access, now: number): Promise<Synchron
   const found = await withControllers(access, (client) => allOfKind(client, 'router'));
   const routers = found instanceof QuorateError ? [] : found.filter((each) => replacedKeysOf(each).length > 0);
   const keys = ofRouters(access.deployment, routers.flatMap(replacedKeysOf));
-  const leaves = access.deployment.leaves ?? [];
-  const applied = await push(
-    access,
-    { leaves, renewsScopes: true, change: (deployment) => ({ deployment, keys }) },
-    now,
-  );
+  const applied = await push(access, { renewsScopes: true, change: (deployment) => ({ deployment, keys }) }, now);
   if (routers.length > 0) await forgetReplaced(access, routers);
   return { ...applied, replaced: found instanceof QuorateError ? found : keys.length };
 }

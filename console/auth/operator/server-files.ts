@@ -39,6 +39,9 @@ export interface NatsHost {
   readonly extra?: readonly string[];
 }
 
+/** The names by which a client reaches a server through `ssh -L` or `kubectl port-forward`. */
+const tunnelNames = ['localhost', '127.0.0.1'];
+
 export const resolverFolderName = 'resolver';
 
 /** A server that was away accepts revoked keys until it compares its accounts with the others'. */
@@ -56,7 +59,7 @@ export function natsHostFiles(
   const deployment = inOperatorMode(store.read(), 'a configuration for one host');
   const { account, accountJwt } = deployment.trust;
   const server = { ...given, host: plainHost(given.host) };
-  const names = [server.host, ...(server.alsoNamed ?? [])];
+  const names = [...new Set([server.host, ...(server.alsoNamed ?? []), ...tunnelNames])];
   return {
     files: [
       { name: fileNames.server, text: hostConfiguration(deployment, server), secret: false },

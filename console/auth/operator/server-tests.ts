@@ -24,18 +24,23 @@ const awayAttemptsMin = 3;
 const controllerTrialMaxMs = 6_000;
 const controllerTrialApartMs = 250;
 
-/** `connection`: to this server, in the system account. */
+/**
+ * `connection`: to this address, in the system account; null if that has failed. Behind a load balancer, the test may reach another
+ * server than that connection, so the result has the name of the server that it is about.
+ */
 export async function testServer(
   { access, deployment, keys }: Pushed,
   server: string,
-  connection: NatsConnection,
-): Promise<ServerEffect> {
+  connection: NatsConnection | null,
+): Promise<{ readonly effect: ServerEffect; readonly name: string }> {
+  if (connection === null) return { effect: { server, state: 'away' }, name: server };
   const deadline = performance.now() + effectMaxMs;
   for (let attempt = 1; ; attempt += 1) {
-    const { state } = await tryRevocation(server, keys, commonOptions(access));
+    const { state, name } = await tryRevocation(server, keys, commonOptions(access));
     // The server has just accepted a connection, so a single slow attempt does not show that it is away.
     const hasTriedEnough = state !== 'away' || attempt >= awayAttemptsMin;
-    if (state === 'applied' || (performance.now() > deadline && hasTriedEnough)) return { server, state };
+    if (state === 'applied' || (performance.now() > deadline && hasTriedEnough))
+      return { effect: { server, state }, name: name ?? connection.info?.server_name ?? server };
     if (attempt === 2) await send(connection, deployment.trust.accountJwt, []);
     await sleep(effectPollMs);
   }
@@ -63,7 +68,7 @@ export async function testLeaf(
 }
 
 /**
- * Through a tunnel, this machine reaches only some servers. The others are asked which JWT they use, and a controller then tests
+ * Through a tunnel or a load balancer, this machine tests only some servers. The others are asked which JWT they use, and a controller then tests
  * them.
  */
 export async function testOthers(

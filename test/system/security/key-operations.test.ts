@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import type { OperationView } from '../../../messaging/index.js';
+import { type OperationView, openConnection, protocolVersion, subjectsOf } from '../../../messaging/index.js';
 import { revokeStepName } from '../../../messaging/schemas/operations.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startOperatorServers } from '../../support/operator-mode.js';
@@ -72,6 +72,35 @@ test('no key is taken while another operation runs, unless the operator insists'
   const forced = await auth('revoke', 'controller', 'spare', '--yes', '--i-understand', 'spare');
   t.regex(forced.stderr, /does not run as an operation: the check no-operation-running is overridden/);
   t.deepEqual([forced.code, await trials(key)], [0, refused]);
+});
+
+test('if a quorum answers but no leader runs its checks, no key is taken, unless the operator insists', async (t) => {
+  t.timeout(180_000);
+  const statuses = await (await ready()).client.collectStatus(2_000);
+  // On another server, a stand-in repeats the statuses of the healthy cluster, and answers nothing else.
+  const { store, urls } = await startOperatorServers('demo', 1);
+  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  for (const id of ['ctrl1', 'spare']) await auth('add', 'controller', id);
+  const credsFile = store.credsFile({ role: 'controller', name: 'ctrl1' });
+  const standIn = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile,
+    tls: { caFile: store.authorityFile },
+  });
+  t.teardown(() => standIn.close());
+  standIn.subscribe(subjectsOf('demo').apiTo('all'), {
+    callback: (_error, message) => {
+      for (const result of statuses)
+        message.respond(JSON.stringify({ v: protocolVersion, ok: true, node: result.node, result }));
+    },
+  });
+  await standIn.flush();
+  const { code, stderr } = await auth('revoke', 'controller', 'spare', '--yes');
+  t.regex(stderr, /no leader has run its checks.*its key is still valid \(check-failed\)/);
+  t.is(code, 1);
+  t.regex((await auth('list')).stdout, /spare/);
+  t.regex((await auth('revoke', 'controller', 'spare', '--yes', '--i-understand', 'spare')).stdout, /^✔/);
 });
 
 test('a revocation ends under the next leader if the first is killed in the middle', async (t) => {

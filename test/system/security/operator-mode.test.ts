@@ -254,6 +254,7 @@ test('a leaf node without keys of its own passes no request with a generated lin
   t.timeout(120_000);
   const { auth, store, client, running } = await world();
   await auth('leaf', 'site2', '--host', '127.0.0.1', '--routers', 'edge-5');
+  t.teardown(async () => void (await auth('revoke', 'leaf', 'site2')));
   const { trust } = store.read();
   const remoteWith = (credentials: string): string =>
     `{ url: "tls://127.0.0.1:${trust?.leafPort}", credentials: ${JSON.stringify(credentials)}, tls { ca_file: ${JSON.stringify(store.authorityFile)} } }`;

@@ -1,4 +1,6 @@
 /** A revocation is not reported as done for a server that only says that it has it. No controller runs here that could test one. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
 import ava from 'ava';
 import type { Applied } from '../../../console/auth/effect.js';
@@ -48,6 +50,42 @@ test('the server of a former host does not stand in for one that is away', async
   t.regex(stdout, /^▲.*\n.*2 of 3 servers; away: 127.0.0.2\n/);
 });
 
+/** Passes each connection to the server that `choose` returns. */
+async function startBalancer(choose: () => string) {
+  const balancer = createServer((client) => {
+    const { hostname, port } = new URL(choose());
+    const server = connect(Number(port), hostname);
+    client.pipe(server).pipe(client);
+    client.on('error', () => server.destroy());
+    server.on('error', () => client.destroy());
+  });
+  await once(balancer.listen(0, '127.0.0.1').unref(), 'listening');
+  return `tls://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
+}
+
+test('behind a load balancer, a test counts only for the server that has refused the key', async (t) => {
+  t.timeout(120_000);
+  const { auth, urls } = await start(2);
+  await auth('add', 'operator', 'bob');
+  const [first = '', second = ''] = urls;
+  let order: string[] = [];
+  const balancer = await startBalancer(() => order.shift() ?? second);
+  const revoke = (...through: readonly string[]) => {
+    order = [...through];
+    return auth('revoke', 'operator', 'bob', '--nats', balancer);
+  };
+  await eventually(async () => (await revoke()).stdout.includes('confirmed by'), {
+    what: 'the route between the servers',
+    timeoutMs: 60_000,
+  });
+  // The connections are: the push, the revoked key, and the valid key until it reaches the same server.
+  t.regex((await revoke(first)).stdout, /^▲.*\n.*1 of 2 servers; confirmed by 127.0.0.1, but not tested there\n/);
+  t.regex(
+    (await revoke(second, first, second, first)).stdout,
+    /^▲.*\n.*confirmed by 127.0.0.2, but not tested there\n/,
+  );
+});
+
 test('a leaf node is tested at its own address, and no other server stands in for it', async (t) => {
   t.timeout(120_000);
   const { auth, store } = await start(1);
@@ -67,10 +105,19 @@ test('a leaf node is tested at its own address, and no other server stands in fo
     JSON.parse((await auth('push', '--json', ...flags)).stdout);
   const leafIn = ({ seen, servers }: Applied) => [seen, servers.at(-1)?.state];
   t.deepEqual(leafIn(await push('--accept-untested')), [null, 'away'], 'the flag does not excuse a leaf that is away');
+  await auth('add', 'operator', 'bob');
+  const revoked = await auth('revoke', 'operator', 'bob');
+  t.is(revoked.code, 1, 'any key of the account works at a leaf');
+  t.regex(
+    revoked.stdout,
+    /^▲.*\n.*away: leaf site1\n.*quorate auth revoke leaf site1.*\n +Then: quorate auth revoke op/,
+  );
+  t.regex((await auth('leaf', 'site1', '--drop-old')).stdout, /^✔.*\n.*tested on 1 server\n/, 'but no link does');
 
   const leaf = await startFromFolder(folder);
   await eventually(async () => (await push()).seen, { what: 'the link', timeoutMs: 60_000, show: leaf.logs });
   t.regex(leaf.logs(), /authentication error/, 'it has refused a key');
+  t.regex((await auth('revoke', 'operator', 'bob')).stdout, /^✔.*\n.*tested on 2 servers\n/);
 
   const held = store.read();
   store.save({ ...held, leaves: held.leaves?.map((each) => ({ ...each, host: '127.0.0.1', port: held.port })) });

@@ -93,20 +93,32 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   const tested = testedSentence(applied);
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
   if (applied.seen === true) return [done(out, outcome.done), how];
-  if (!isOperatorMode(access.deployment)) return [pending(out, outcome.pending), how];
-  const again = outcome.again ?? `quorate auth push${flagsOf(access).dirAndNats}`;
+  const advice = isOperatorMode(access.deployment) ? adviceLines(access, applied, outcome.again) : [];
+  return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
+}
+
+/** In operator mode, how to complete a revocation that not every server was seen to enforce. */
+export function adviceLines(access: Access, applied: Applied, command?: string): readonly string[] {
+  const { dirAndNats } = flagsOf(access);
+  const again = command ?? `quorate auth push${dirAndNats}`;
+  if (!applied.reload.done)
+    return ['The change is saved in the folder; --nats names other addresses.', `Then: ${again}`];
   if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
-    return [
-      pending(out, outcome.pending),
-      how,
-      '  Repeat this on a machine that reaches them, or rely on their confirmation:',
-      `  ${again} --accept-untested`,
-    ];
-  const isLeafAway = serversIn(applied, 'away').some((server) => server.startsWith('leaf '));
-  const when = applied.reload.done
-    ? `A server that returns takes the change from the others within seconds${isLeafAway ? ', but a leaf node only from a push' : ''}.`
-    : 'The change is saved in the folder; --nats names other addresses.';
-  return [pending(out, outcome.pending), how, `  ${when}`, `  Then: ${again}`];
+    return ['Repeat this on a machine that reaches them, or rely on their confirmation:', `${again} --accept-untested`];
+  const away = serversIn(applied, 'away');
+  const leaves = away.filter((server) => server.startsWith('leaf '));
+  const [leaf] = leaves;
+  return [
+    ...(leaf !== undefined && leaves.length === away.length
+      ? []
+      : ['A server that returns takes the change from the others within seconds.']),
+    ...(leaf === undefined
+      ? []
+      : [
+          `A leaf node takes it only while it is connected. If it is gone: \`quorate auth revoke ${leaf}${dirAndNats}\`.`,
+        ]),
+    `Then: ${again}`,
+  ];
 }
 
 /** With static keys, a change that waits to be copied is the normal case, and no failure. */

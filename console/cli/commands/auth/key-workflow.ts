@@ -5,7 +5,7 @@
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
 import { type Access, flagsOf } from '../../../auth/access.js';
-import { keyLossFindings, mergeFindings } from '../../../auth/controller-checks.js';
+import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../../../auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../auth/controllers.js';
 import { isOperatorMode, wasRevoked } from '../../../auth/deployment.js';
 import type { Applied } from '../../../auth/effect.js';
@@ -52,6 +52,8 @@ export async function planKeyLoss(
   const { parameters, facts, own } = wanted;
   const plan = await out.during('Running the checks', planKeyOperation(access, parameters, facts));
   if (typeof plan === 'string') return { parameters, findings: own, operation: plan };
+  if (plan instanceof QuorateError)
+    return { parameters, findings: [...own, uncheckedByLeader(plan)], operation: 'no leader has answered' };
   const isByHand = !isOperatorMode(access.deployment) && !reloadsAll(access.store, access.deployment);
   const operation = isByHand ? 'the change takes effect only when you copy the accounts to the servers' : plan;
   return { parameters, findings: mergeFindings(own, plan.findings), operation };

@@ -140,7 +140,7 @@ async function dropOldLinks(out: Output, access: Access, name: string): Promise<
     const leaf = knownLeaf(held, name);
     return { deployment: withLeaf(held, name, { ...leaf, previousKeys: [] }), keys: leaf.previousKeys };
   };
-  const applied = await out.during('Revoking', push(access, { change }, Date.now()));
+  const applied = await out.during('Revoking', push(access, { change, revokesLinks: true }, Date.now()));
   const outcome = {
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,

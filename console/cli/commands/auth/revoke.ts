@@ -97,7 +97,7 @@ async function revokeLeaf(access: Access, name: string, now: number): Promise<Re
     const revocation = { role: 'leaf', name, publicKey: linkKey, revokedAt: now } as const;
     return { deployment: withRevocation(withLeaf(held, name, null), revocation), keys: [linkKey, ...previousKeys] };
   };
-  const applied = await push(access, { change }, now);
+  const applied = await push(access, { change, revokesLinks: true }, now);
   rmSync(leafFolder(access.store, name), { recursive: true, force: true });
   return { ...applied, marked: null };
 }

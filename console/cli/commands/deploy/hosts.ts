@@ -17,7 +17,7 @@ import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config
 import { onOff, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
-import { done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
+import { acceptUntestedSetting, adviceLines, done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { planRevocation, takeKey } from '../auth/key-workflow.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget, usageError } from '../command.js';
@@ -28,6 +28,7 @@ import { installLines, keepContext, refuseUnreachable } from './common.js';
 
 const shared = {
   directory: folderSetting,
+  acceptsUntested: acceptUntestedSetting,
   dryRun: dryRunSetting(),
   yes: yesSetting,
   verbose: operationSettings.verbose,
@@ -218,7 +219,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   const { out } = context;
   const { adoptHosts, adoptPlan } = await bundles();
   const detour = detourOf(given, store);
-  const access = accessTo(store, detour);
+  const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested };
   // The operator has confirmed the removal, which is no permission to override a check of the revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
   const revokeCommand = `quorate auth revoke controller ${id}${flagsOf(access).dirAndNats}`;
@@ -235,9 +236,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
     throw new QuorateError(
       'operation-failed',
       `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,
-      {
-        remedy: `When all NATS servers run, repeat the revocation: \`${revokeCommand}\`.`,
-      },
+      { remedy: adviceLines(access, revoked, revokeCommand).join(' ') },
     );
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
   out.note(
