@@ -52,6 +52,11 @@ export function inTarget({ target }: Pick<CommandContext, 'target'>): string {
   return target === null ? '' : ` in ${targetText(target)}`;
 }
 
+/** A command to print as the next step. Pasted as it is, it reaches the same cluster, not that of the context in use. */
+export function followUp({ target }: Pick<CommandContext, 'target'>, words: string): string {
+  return `quorate ${words}${target?.flags ?? ''}`;
+}
+
 interface CommandText {
   /** Words after `quorate`. */
   readonly path: readonly string[];

@@ -3,7 +3,8 @@
  * a config file in the current folder and the context in use name different clusters, the operator must choose before anything is
  * changed.
  */
-import { connectionSettings } from './common.js';
+import { shellWord } from '../../../messaging/text/shell-word.js';
+import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type Context, contextKeys, withContext } from './contexts.js';
 import type { ConfigFile } from './file.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
@@ -15,6 +16,8 @@ export interface Target {
   readonly from: string;
   /** Name of the context, if the cluster comes from one. */
   readonly context: string | null;
+  /** The flags of this command that chose the cluster and the credentials, each after a space. No flag holds a secret. */
+  readonly flags: string;
 }
 
 const named = { cluster: connectionSettings.cluster, nats: connectionSettings.nats } as const;
@@ -23,7 +26,23 @@ export function targetOf(sources: Sources): Target {
   const { cluster, nats } = resolveSettings(named, sources);
   const from = sourceOf(named.cluster, sources) ?? sourceOf(named.nats, sources) ?? 'no other is configured';
   const { file } = sources;
-  return { cluster, servers: nats, from, context: file !== null && file.title === from ? file.context : null };
+  const context = file !== null && file.title === from ? file.context : null;
+  return { cluster, servers: nats, from, context, flags: connectionFlagsIn(sources) };
+}
+
+function connectionFlagsIn({ flags }: Sources): string {
+  return [configSetting, ...Object.values(clientSettings)]
+    .flatMap(({ flag }) =>
+      flag === undefined || flag === clientSettings.timeoutMs.flag
+        ? []
+        : [flags[flag] ?? []].flat().map((value) => ` --${flag}${valueText(value)}`),
+    )
+    .join('');
+}
+
+function valueText(value: unknown): string {
+  if (typeof value === 'boolean') return value ? '' : '=false';
+  return ` ${shellWord(String(value))}`;
 }
 
 /** `cluster prod (context prod)`, for the questions and answers of commands that change the cluster. */

@@ -53,7 +53,8 @@ async function wait(position: Position | null, given: Partial<WaitSettings> = {}
   let printed = '';
   const stdout = { write: (text: string) => (printed += text) };
   const io = { stdin: process.stdin, stdout, stderr: { write() {} }, env: {} };
-  const context = { out: new Output(io, { json: false, quiet: false, noColor: true }), signal: AbortSignal.any([]) };
+  const out = new Output(io, { json: false, quiet: false, noColor: true });
+  const context = { out, signal: AbortSignal.any([]), target: null };
   const outcome = await waitForRouters(context, api, flags(given), position).catch((error: unknown) => error);
   return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
 }

@@ -13,7 +13,7 @@ import { glyphs } from '../../../theme.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
-import { defineCommand } from '../command.js';
+import { type CommandContext, defineCommand, followUp } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { withSession } from '../session.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from './cluster-view.js';
@@ -43,14 +43,14 @@ export const statusCommand = defineCommand({
         const follower = await followCluster(client, connection, given.cluster);
         const show = async () => {
           const view = follower.view();
-          return shown(out, view, await askLeader(client, view), given.verbose);
+          return shown(context, view, await askLeader(client, view), given.verbose);
         };
         await watch(out, { signal, show });
         follower.stop();
         return 0;
       }
       const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-      const { json, lines } = shown(out, view, await askLeader(client, view), given.verbose);
+      const { json, lines } = shown(context, view, await askLeader(client, view), given.verbose);
       if (out.json) out.printJson(json);
       else out.print(lines.join('\n'));
       return view.health.level === 'bad' ? 1 : 0;
@@ -78,14 +78,15 @@ async function askLeader(client: ApiClient, view: ClusterView): Promise<FromLead
 }
 
 function shown(
-  out: Output,
+  context: CommandContext,
   { facts, health: judged, rows }: ClusterView,
   { operations, entities }: FromLeader,
   verbose: boolean,
 ): { json: unknown; lines: readonly string[] } {
+  const { out } = context;
   const controllers = [...facts.nodes.values()].map((record) => record.status);
   const rejections = { rejecting: rejectingRouters(facts), entities };
-  const found = withRejections(judged.reasons, rejections, (change) => `quorate model undo ${change}`);
+  const found = withRejections(judged.reasons, rejections, (change) => followUp(context, `model undo ${change}`));
   const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,
     change: undefined,

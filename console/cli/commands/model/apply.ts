@@ -24,6 +24,7 @@ import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers
 import { withSession } from '../session.js';
 import { PlanView } from './apply-view.js';
 import { kinds } from './model.js';
+import { takeBack } from './take-back.js';
 
 const inputSettings = {
   files: setting({
@@ -116,7 +117,7 @@ export const applyCommand = defineCommand({
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
       const routers = await waitForRouters(context, client, given, position);
       if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
-      else if (position !== null) out.print(out.style('dim', `  ${takeBack(position)}`));
+      else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
     });
   },
 });
@@ -190,23 +191,20 @@ function outcomeLine(context: CommandContext, view: PlanView, position: Position
   return `${waits ? ' ' : out.style('good', '✔')} ${view.counts(done)}${inTarget(context)}${where}`;
 }
 
-function takeBack(position: Position): string {
-  return `Take it back with: quorate model undo ${formatPosition(position)}`;
-}
-
 /** Returns the position of the last write. */
 async function carryOut(
-  { out, signal }: CommandContext,
+  context: CommandContext,
   client: ApiClient,
   steps: readonly Step[],
   command: WriteCommand,
 ): Promise<Position | null> {
+  const { out, signal } = context;
   const progress = new ProgressLine(out, 'Writing');
   const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) }, command);
   // The process ends soon after a signal, perhaps before the requests under way do.
   const onAbort = (): void => {
     progress.end();
-    out.error(stopped(writes, steps.length, new QuorateError('stopping', 'it was interrupted')));
+    out.error(stopped(context, writes, steps.length, new QuorateError('stopping', 'it was interrupted')));
   };
   signal.throwIfAborted();
   signal.addEventListener('abort', onAbort);
@@ -214,7 +212,7 @@ async function carryOut(
   signal.removeEventListener('abort', onAbort);
   progress.end();
   signal.throwIfAborted();
-  if (writes.failure !== null) throw stopped(writes, steps.length, writes.failure);
+  if (writes.failure !== null) throw stopped(context, writes, steps.length, writes.failure);
   return writes.position;
 }
 
@@ -232,7 +230,12 @@ async function write(
   return (await client.request('model.update', { kind, id, version, patch: patchOf(fields) }, options)).position;
 }
 
-function stopped({ done: count, position }: Writes, total: number, cause: unknown): QuorateError {
+function stopped(
+  context: CommandContext,
+  { done: count, position }: Writes,
+  total: number,
+  cause: unknown,
+): QuorateError {
   const { code, message, remedy, details } = toQuorateError(cause);
   const isOpen = code === 'stopping' || details?.['mayBeDone'] === true;
   const isRace = ['version-mismatch', 'already-exists', 'name-taken', 'not-found'].includes(code);
@@ -243,7 +246,7 @@ function stopped({ done: count, position }: Writes, total: number, cause: unknow
   return QuorateError.fromWire({
     code,
     message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
-    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(position)}`}`,
+    remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(context, position)}`}`,
     details: { done: count, total, position },
   });
 }

@@ -10,7 +10,7 @@ import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
-import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
+import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 
@@ -90,7 +90,7 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
   if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';
   const { out } = context;
   const at = formatPosition(position);
-  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: quorate model undo ${at}`)}`;
+  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: ${followUp(context, `model undo ${at}`)}`)}`;
 }
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;

@@ -53,7 +53,7 @@ export const operationCancelCommand = defineCommand({
       }
       const cancelled = session.client.request('operation.cancel', { id }, { signal });
       const operation = await out.during('Asking the leader', cancelled);
-      if (given.detach) return detached(out, operation);
+      if (given.detach) return detached(context, operation);
       out.note(`${out.style('bold', `Cancel: ${titleOf(operation)}`)}${inTarget(context)}`);
       return followOperation(context, session, operation, 'cancelled');
     });
@@ -109,7 +109,7 @@ export const operationResumeCommand = defineCommand({
       }
       const resuming = session.client.request('operation.resume', { id }, { signal });
       const operation = await out.during('Asking the leader', resuming);
-      if (given.detach) return detached(out, operation);
+      if (given.detach) return detached(context, operation);
       return followOperation(context, session, operation);
     });
   },

@@ -16,10 +16,9 @@ import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../conf
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
-import type { Output } from '../../output/output.js';
 import { StepPrinter } from '../../output/step-printer.js';
 import { listSnapshots } from '../cluster/list-snapshots.js';
-import { argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
+import { argument, type CommandContext, type ExitCode, followUp, inTarget } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
 import { inScriptOf, refuseUnconfirmed } from './confirm-flags.js';
 import { verboseSetting } from './verbose.js';
@@ -73,7 +72,7 @@ export async function runOperation(
     if (given.requestId !== undefined && (await isBegun(session.client, given.requestId))) {
       // Asked again: the checks would judge what the operation itself has changed since.
       const known = await session.client.request('operation.start', parameters, { requestId: given.requestId, signal });
-      return given.detach ? detached(out, known) : followOperation(context, session, known);
+      return given.detach ? detached(context, known) : followOperation(context, session, known);
     }
     refuseUnconfirmed(given, parameters);
     const timeoutMs = parameters.workflow === 'restore' ? Math.max(given.timeoutMs, countingMaxMs) : given.timeoutMs;
@@ -108,7 +107,7 @@ export async function runOperation(
       'Starting',
       session.client.request('operation.start', parameters, { requestId: given.requestId, timeoutMs, signal }),
     );
-    return given.detach ? detached(out, started) : followOperation(context, session, started);
+    return given.detach ? detached(context, started) : followOperation(context, session, started);
   });
 }
 
@@ -122,10 +121,11 @@ async function isBegun(client: Session['client'], id: string): Promise<boolean> 
   }
 }
 
-export function detached(out: Output, operation: OperationView): ExitCode {
+export function detached(context: CommandContext, operation: OperationView): ExitCode {
+  const { out } = context;
   if (out.json) out.printJson(operation);
   else out.print(operation.id);
-  out.note(`It runs on the controllers: quorate operations watch ${operation.id}`);
+  out.note(`It runs on the controllers: ${followUp(context, `operations watch ${operation.id}`)}`);
   return 0;
 }
 
@@ -170,7 +170,7 @@ export async function followOperation(
     printer.end();
   }
   if (signal.aborted && !isFinished(latest)) {
-    out.note(`The operation continues: quorate operations watch ${first.id}`);
+    out.note(`The operation continues: ${followUp(context, `operations watch ${first.id}`)}`);
     return 130;
   }
   return await finish(context, client, latest, goal);
@@ -196,12 +196,12 @@ async function finish(
   if (operation.state === goal) {
     const said = goal === 'done' ? doneSentence(operation) : 'Cancelled: its steps are undone';
     if (!out.json) out.print(`${out.style('good', '✔')} ${said}${inTarget(context)}, operation ${operation.id}`);
-    if (goal === 'done') for (const line of await afterwards(client, operation)) out.note(line);
+    if (goal === 'done') for (const line of await afterwards(context, client, operation)) out.note(line);
     return 0;
   }
   if (operation.error !== null) throw QuorateError.fromWire(operation.error);
   throw new QuorateError('operation-failed', `the operation ${operation.id} ended as ${operation.state}`, {
-    remedy: `See its steps: quorate operations show ${operation.id}.`,
+    remedy: `See its steps: \`${followUp(context, `operations show ${operation.id}`)}\`.`,
   });
 }
 
@@ -214,19 +214,24 @@ function doneSentence(operation: OperationView): string {
 }
 
 /** Closing advice: how to undo the operation if that is possible, and the next step. */
-async function afterwards(client: Session['client'], { id, parameters }: OperationView): Promise<readonly string[]> {
+async function afterwards(
+  context: CommandContext,
+  client: Session['client'],
+  { id, parameters }: OperationView,
+): Promise<readonly string[]> {
   switch (parameters.workflow) {
     case 'restore': {
       // The leader of that moment wrote the backup, and may no longer lead.
       const name = `before-restore-${id}.snapshot`;
       const members = (await client.collectStatus(collectMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
-      return backup === undefined ? [] : [`To undo it: quorate restore ${shellWord(name)} --node ${backup.node}`];
+      if (backup === undefined) return [];
+      return [`To undo it: ${followUp(context, `restore ${shellWord(name)} --node ${backup.node}`)}`];
     }
     case 'migrate': {
       const blank = (await client.collectStatus(collectMs)).filter(({ state }) => state === 'blank');
       const ids = blank.map(({ node }) => node).toSorted();
-      return ids.map((node) => `${node} can join: quorate members join ${node}`);
+      return ids.map((node) => `${node} can join: ${followUp(context, `members join ${node}`)}`);
     }
     default:
       return [];

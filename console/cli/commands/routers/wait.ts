@@ -12,6 +12,7 @@ import { clean } from '../../../presentation/text.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import type { CommandContext } from '../command.js';
+import { takeBack } from '../model/take-back.js';
 import { RolloutLine } from './wait-progress.js';
 
 const waitDefaultMs = 60_000;
@@ -40,7 +41,7 @@ export const waitSettings = {
 } as const satisfies SettingTable;
 
 export type WaitSettings = SettingValues<typeof waitSettings> & { readonly requestId?: string | undefined };
-type Context = Pick<CommandContext, 'out' | 'signal'>;
+type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
 const pollMinMs = 25;
 const pollMaxMs = 500;
@@ -97,7 +98,10 @@ export async function waitForRouters(
     throw new QuorateError(
       'timeout',
       `${plural(pending, 'router')} did not confirm the change within ${formatDuration(timeoutMs)}`,
-      { remedy: `The change stays in the model. See \`quorate routers\`.${takeBack(position, '\n')}`, details },
+      {
+        remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${takeBack(context, position)}`}`,
+        details,
+      },
     );
   if (position === null) {
     const named = routers.rejections.map(({ kind, name }) => `the ${kind} ${name}`)[0];
@@ -107,11 +111,12 @@ export async function waitForRouters(
     });
   }
   const message = `${plural(rejected, 'router')} rejected the change`;
-  if (!given.undoOnReject) throw new QuorateError('change-rejected', message, { remedy: takeBack(position), details });
+  if (!given.undoOnReject)
+    throw new QuorateError('change-rejected', message, { remedy: takeBack(context, position), details });
   const undone = await undo(client, given, position).catch((error: unknown) => {
     const { message: why, remedy } = toQuorateError(error);
     throw new QuorateError('change-rejected', `${message}, and the undo failed: ${why}`, {
-      remedy: `${remedy}${takeBack(position, '\n')}`,
+      remedy: `${remedy}\n${takeBack(context, position)}`,
       details,
     });
   });
@@ -121,10 +126,6 @@ export async function waitForRouters(
     remedy: 'Remove the cause, and make the change again.',
     details: { position, routers, undone },
   });
-}
-
-function takeBack(position: Position | null, before = ''): string {
-  return position === null ? '' : `${before}Take it back with: quorate model undo ${formatPosition(position)}`;
 }
 
 /** The undo is a command of its own: as a part of the first one, the two would cancel out in the history. */
