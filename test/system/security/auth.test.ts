@@ -436,7 +436,7 @@ test('a controller that runs with --insecure says so in its status, in the first
   const where = ['--nats', nats.url, '--cluster', 'open'];
   const controller = await startQuorate([
     ...['node', '--id', 'n1', '--data-dir', temporaryDirectory('n1'), '--bootstrap', '--insecure', ...where],
-    ...['--advertise', `nats://${elsewhere}`],
+    ...['--advertise', `nats://bob:hunter2@${elsewhere}`],
   ]);
   const status = await eventually(
     async () => {
@@ -445,6 +445,8 @@ test('a controller that runs with --insecure says so in its status, in the first
     },
     { what: 'its status', timeoutMs: 60_000, show: controller.logs },
   );
+  const { controllers } = JSON.parse((await run('status', ...where, '--json')).stdout);
+  t.deepEqual(controllers[0].addresses, [`nats://${elsewhere}`], 'a password is not advertised');
   t.regex(status.split('\n').slice(0, 4).join('\n'), /INSECURE: n1 uses NATS without authentication and without TLS/);
   await controller.waitForLog('"code":"insecure"');
   await controller.stop();

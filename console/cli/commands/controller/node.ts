@@ -93,7 +93,8 @@ export const nodeCommand = defineCommand({
       group: 'Options',
       describe: 'NATS servers through which routers reach this controller',
       defaultText: '--nats',
-      schema: list(anyText).optional(),
+      // Routers ignore credentials in an address, and everybody may read these addresses.
+      schema: list(anyText.transform((url) => url.replace(/^(\w+:\/\/)?.*@/, '$1'))).optional(),
     }),
     routerSigningKeyFile: setting({
       flag: 'router-signing-key-file',
