@@ -192,6 +192,7 @@ function refuseMisleading(
 ): void {
   const isJson = (isMap(document.contents) || isSeq(document.contents)) && document.contents.flow === true;
   const anchors = new Map<string, Node>();
+  const used = new Set<string>();
   let aliases = 0;
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
     new YamlProblem(lineAt(node.range?.[0]), message, remedy);
@@ -204,6 +205,7 @@ function refuseMisleading(
       if (isAlias(node)) {
         const anchor = anchors.get(node.source);
         aliases += 1;
+        used.add(node.source);
         if (anchor === undefined)
           throw problem(
             node,
@@ -237,10 +239,26 @@ function refuseMisleading(
       if (twice !== undefined)
         throw problem(twice, `the key ${JSON.stringify(twice.toString())} is given twice`, 'Remove one of them.');
       const isValue = key === 'value' || (typeof key === 'number' && !isPair(node));
-      const lost = text !== null && isValue ? commentForValue(node, text) : undefined;
+      const lost = text !== null && isValue ? commentForValue(node, text, isTag(ancestors)) : undefined;
       if (lost !== undefined) throw problem(node, readAsComment(lost), quoteRoles);
     },
   });
+  // As in `firm: &co Ltd`. Only an alias shows that an anchor was meant.
+  for (const [name, node] of text === null ? [] : anchors)
+    if (!used.has(name) && isScalar(node) && node.type === 'PLAIN' && typeof node.value === 'string')
+      throw problem(
+        node,
+        readAsAnchor(name),
+        'Quote a text that begins with &. If it is an anchor, remove it: nothing refers to it.',
+      );
+}
+
+const readAsAnchor = (name: string): string => `YAML reads &${name} as an anchor, not as a value`;
+
+/** The value of a tag is text, even if it looks like a number. */
+function isTag(ancestors: readonly unknown[]): boolean {
+  const owner = ancestors.at(-3);
+  return isPair(owner) && isScalar(owner.key) && owner.key.value === 'tags';
 }
 
 /** The problem and its remedy, if a value without quotes is probably not what its author meant. */
@@ -248,8 +266,7 @@ function mistakeInPlain(
   { source = '', anchor }: Scalar,
   { isJson, isTyped }: { readonly isJson: boolean; readonly isTyped: boolean },
 ): readonly [string, string] | undefined {
-  if (source === '' && anchor !== undefined)
-    return [`YAML reads &${anchor} as an anchor, not as a value`, 'Quote a text that begins with &.'];
+  if (source === '' && anchor !== undefined) return [readAsAnchor(anchor), 'Quote a text that begins with &.'];
   if (isJson && /(?:^|\s)\/[/*]/.test(source))
     return ['JSON cannot have comments', 'Remove the comment, or quote the text.'];
   if (isTyped && inTypographicQuotes.test(source))
@@ -277,13 +294,13 @@ const commentLengthMax = 300;
 const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)*[ \t,]*(?:\n|$)/;
 
 /** A comment that is probably the value or a part of it: `roles: #db`, `name: Room #12`, or `#db` within brackets. */
-function commentForValue(node: Node, text: string): string | undefined {
+function commentForValue(node: Node, text: string, isText: boolean): string | undefined {
   const [start = 0, end = 0] = node.range ?? [];
   if (isScalar(node)) {
     if (node.type !== 'PLAIN') return undefined;
     const rest = text.slice(end, end + commentLengthMax);
     if (node.source === '') return (/^[ \t]*(#[@"']?[\p{L}\w][^\s,]*)/u.exec(rest) ?? rolesInNextLine.exec(rest))?.[1];
-    return typeof node.value === 'string' ? /^[ \t]+(#\d\S*)[ \t]*(?:\n|$)/.exec(rest)?.[1] : undefined;
+    return isText || typeof node.value === 'string' ? /^[ \t]+(#\d\S*)/.exec(rest)?.[1] : undefined;
   }
   if (isAlias(node) || isMap(node) || node.flow !== true) return undefined;
   return /[[,]\s+(#[\w.:-]+)[ \t]*[,\n]/.exec(text.slice(start, end).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x'))?.[1];

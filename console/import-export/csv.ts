@@ -42,8 +42,7 @@ export function readRows(
   const onRecord = (wrapped: unknown): null => {
     // With `raw`, the library wraps each record, which its types do not express.
     const { record: cells, raw } = wrapped as { readonly record: readonly string[]; readonly raw: string };
-    // With `relax_quotes`, the library accepts `"a"b` too, and returns it with its quotes.
-    if (cells.some((cell) => cell.startsWith('"') && !raw.includes(quoted(cell)))) throw badQuote();
+    if (hasTextAfterQuote(cells, raw)) throw badQuote();
     if (cells.some((cell) => cell.trim() !== '')) take({ line, cells });
     for (const cell of cells) if (cell.includes('\n')) line += cell.split('\n').length - 1;
     line += 1;
@@ -54,6 +53,16 @@ export function readRows(
   } catch (error) {
     throw error instanceof CsvError ? badQuote() : error;
   }
+}
+
+/** With `relax_quotes`, the library accepts `"a"b` too, and returns it with its quotes. */
+function hasTextAfterQuote(cells: readonly string[], raw: string): boolean {
+  let from = 0;
+  for (const cell of cells.filter((each) => each.startsWith('"'))) {
+    from = raw.indexOf(quoted(cell), from) + 1;
+    if (from === 0) return true;
+  }
+  return false;
 }
 
 function quoted(cell: string): string {
@@ -86,8 +95,8 @@ const months =
   /^(?:jan|feb|m[aä]r|apr|avr|abr|ma[iy]|ju[iln]|aug|ago|ao[uû]|sep|o[ck]t|nov|de[cz]|d[eé]c)\p{L}*[\s./-]*\d/iu;
 
 /** Whether a spreadsheet would change or lose the text. This includes texts that begin with an apostrophe themselves. */
-function isMistaken(text: string): boolean {
-  if (text.startsWith("'")) return isMistaken(text.slice(1));
+function isMistaken(given: string): boolean {
+  const text = given.replace(/^'+/, '');
   return (
     text === '' ||
     text !== text.trim() ||

@@ -20,6 +20,8 @@ export interface Header {
   readonly meanings: readonly (Meaning | null)[];
   /** Number of columns that have a meaning. */
   readonly known: number;
+  /** The line of an earlier row that could be a header too, with rows below it that would be lost. */
+  readonly rivalLine?: number | undefined;
 }
 
 /** The header may follow a title, a date or an author. */
@@ -55,19 +57,22 @@ export function columnsOf(cells: readonly string[]): Pick<Header, 'titles' | 'me
 }
 
 /**
- * The first row that names two known columns, else the first that names one; null if the text is not a table of entities. A later
- * header never wins over an earlier one, because the rows between them would be lost.
+ * The first row that names two known columns, else the first that names one; null if the text is not a table of entities.
  */
 export function findHeader(text: string): Header | null {
   let best: Header | null = null;
+  let rivalLine: number | undefined;
   let offset = 0;
   for (let line = 1; line <= headerRowsMax; line += 1) {
     const end = text.indexOf('\n', offset + searchedCharacters);
     const rest = text.slice(offset, end < 0 ? undefined : end);
     for (const separator of Object.keys(separators) as Separator[]) {
       const columns = columnsOf(firstRow(rest, separator));
-      if (columns !== null && columns.known > (best?.known ?? 0)) best = { ...columns, line, offset, separator };
+      if (columns !== null && columns.known > (best?.known ?? 0))
+        best = { ...columns, line, offset, separator, rivalLine };
     }
+    if (best !== null && best.line < line && firstRow(rest, best.separator).length === best.titles.length)
+      rivalLine = best.line;
     const isWhole = best?.titles.filter((title) => title !== '').length === best?.known;
     offset = text.indexOf('\n', offset) + 1;
     if (offset === 0 || (best !== null && (best.known >= 2 || isWhole))) break;

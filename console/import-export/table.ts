@@ -48,6 +48,8 @@ class Table {
   readonly #shortRows: number[] = [];
   /** Rows with text in a column that has no title. */
   readonly #untitledRows: number[] = [];
+  /** Rows with a line break in a cell that is not imported. */
+  readonly #longRows: number[] = [];
   /** The first row with the most cells, and the fewest cells of any row. */
   #widest: Row | null = null;
   #cellsMin = Number.POSITIVE_INFINITY;
@@ -60,6 +62,12 @@ class Table {
     this.#where = where;
     this.#kind = kind;
     this.#lastLine = header.line;
+    if (header.rivalLine !== undefined)
+      this.#refuse(
+        header.line,
+        `this row looks like a second header, after the one in line ${header.rivalLine}`,
+        'Put each table into a file of its own. If the lines above are only a title, delete them.',
+      );
     const seen = new Set<string>();
     for (const [at, meaning] of header.meanings.entries()) {
       if (meaning !== null && seen.has(JSON.stringify(meaning)))
@@ -78,6 +86,7 @@ class Table {
   take({ line, cells }: Row): void {
     if (line === this.#header.line || this.#isHeader({ line, cells })) return;
     this.#refuseStrayLine({ line, cells });
+    this.#refuseSwallowedRows({ line, cells });
     const surplus = cells.findIndex((cell, at) => at >= this.#header.titles.length && textIn(cell) !== undefined);
     if (surplus >= 0)
       this.#refuse(
@@ -107,6 +116,20 @@ class Table {
     }
     this.#add(line, given, tags, spec);
     this.#noteShape({ line, cells }, given.name ?? given.id ?? '');
+  }
+
+  /** Two stray quotes, as for inches, make one cell of all rows between them. */
+  #refuseSwallowedRows({ line, cells }: Row): void {
+    const { separator, titles } = this.#header;
+    const lines = cells.join(separator).split('\n');
+    if (lines.length === 1) return;
+    this.#longRows.push(line);
+    if (titles.length > 1 && lines.every((each) => each.split(separator).length === titles.length))
+      this.#refuse(
+        line,
+        `a quote makes one cell of the text up to line ${line + lines.length - 1}, although each line looks like a row`,
+        'If they are rows, put each cell with a quote between quotes, and write its own quote twice: "19""". Otherwise write the cell in one line.',
+      );
   }
 
   /** Refuses a text that a spreadsheet has put in the place of the real one. */
@@ -150,12 +173,20 @@ class Table {
       this.#repeatedHeaders.push(line);
       return true;
     }
-    if (!isSame && columns.known < 2) return false;
+    if (!isSame && columns.known < 2 && !this.#isNamedLikeColumn(columns.titles)) return false;
     return this.#refuse(
       line,
       `this row looks like a second header, after the one in line ${this.#header.line}`,
       'Delete the row, or put each table into a file of its own. If it is an entity, add a column `kind`.',
     );
+  }
+
+  /** Whether the name that this row would give an entity is the title of a column, or the key of a tag. */
+  #isNamedLikeColumn(cells: readonly string[]): boolean {
+    const { titles, meanings } = this.#header;
+    const nameAt = meanings.findIndex((meaning) => meaning?.what === 'name' || meaning?.what === 'id');
+    const words = [...titles, ...meanings.flatMap((meaning) => (meaning?.what === 'tag' ? meaning.key : []))];
+    return words.some((word) => word !== '' && word.toLowerCase() === cells[nameAt]?.toLowerCase());
   }
 
   /** Refuses a line that is no row of this table, but would become an entity. */
@@ -290,6 +321,7 @@ class Table {
         .filter((title, at) => title !== '' && meanings[at] === null)
         .map((title) => `column "${title}" is ignored; to import it as a tag, rename it to tags.${title}`),
       ...linesNote('a cell is ignored, because its column has no title', this.#untitledRows),
+      ...linesNote('a quoted cell continues in the next lines, which are not rows of their own', this.#longRows),
       ...linesNote('the header is repeated, and skipped', this.#repeatedHeaders),
       ...linesNote('there are fewer cells than columns, so the last columns are read as empty', this.#shortRows),
       ...linesNote(

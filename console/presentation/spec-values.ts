@@ -31,8 +31,8 @@ export function specValues(spec: Readonly<Record<string, unknown>>): Record<stri
 }
 
 const truths: ReadonlyMap<string, boolean> = new Map([
-  ...['true', 'yes', 'on'].map((word) => [word, true] as const),
-  ...['false', 'no', 'off'].map((word) => [word, false] as const),
+  ...['true', 'yes', 'y', 'on'].map((word) => [word, true] as const),
+  ...['false', 'no', 'n', 'off'].map((word) => [word, false] as const),
 ]);
 
 /** Turns a number or boolean back into the typed text: see console/typed-yaml.ts. */
@@ -40,10 +40,11 @@ export function asText(given: unknown): unknown {
   return typeof given === 'number' || typeof given === 'boolean' ? String(given) : given;
 }
 
-/** Reads every form of a finite number that YAML has. */
+/** Reads every form of a finite number that YAML 1.2 has, and `1_000` and `0b101` of YAML 1.1. */
 export function asNumber(given: unknown): unknown {
-  const number = /^(?:[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i;
-  return typeof given === 'string' && number.test(given) ? Number(given) : given;
+  const number = /^(?:[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?|0x[\da-f]+|0o[0-7]+|0b[01]+)$/i;
+  const digits = typeof given === 'string' ? given.replaceAll(/(?<=\d)_(?=\d)/g, '') : '';
+  return number.test(digits) ? Number(digits) : given;
 }
 
 export function asTruth(given: unknown): unknown {

@@ -101,6 +101,9 @@ test('YAML that would be misread is refused with its line', (t) => {
     ['kind,name\nrouter,a', /^f:1: this is not one entity/],
     ['tags:\n  color: #ff0000', /^f:2: YAML reads #ff0000 as a comment/],
     ['name: Room #12', /^f:1: YAML reads #12 as a comment/],
+    ['tags:\n  note: Room #12 east', /^f:2: YAML reads #12 as a comment/],
+    ['tags:\n  room: 5 #12', /^f:2: YAML reads #12 as a comment/],
+    ['tags:\n  firm: &co Ltd', /^f:2: YAML reads &co as an anchor/],
     ['name: a\ntags: &t {}\n---\nname: b\ntags: *t', /^f:5: \*t refers to no anchor/],
     ['spec: &s { a: *s }', /^f:1: \*s refers to a value that contains it/],
     ['name: a\nname: b', /^f:2: the key "name" is given twice/],
@@ -111,6 +114,10 @@ test('YAML that would be misread is refused with its line', (t) => {
     t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));
   const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
   t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
+  const older =
+    '%YAML 1.1\n---\nname: &n a\ntags: {b: *n}\nspec:\n  cost: 1_000\n  disabled: y\n  noTraversal: true #12';
+  t.like(parseDocuments(older, 'f'), [{ tags: { b: 'a' }, spec: { cost: 1_000, disabled: true } }]);
+  t.deepEqual(parseSets(['roleAttributes=- a']), { roleAttributes: ['a'] });
   const noted =
     'spec:\n  routerRoles: ["#a"] #all\n  #old\n  serviceRoles: # tier\n    - "#b" #web\n    #- "#c"\n    #not any more';
   t.like(parseDocuments(noted, 'f'), [{ spec: { routerRoles: ['#a'], serviceRoles: ['#b'] } }]);

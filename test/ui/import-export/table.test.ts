@@ -108,10 +108,22 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a sum or a remark/],
     ['name,cost\na,5\n,\nExported by Ann,\nPage 1,', /line 4: "Exported by Ann" looks like/],
     ['name,cost\na,5\nTotal (1),5', /line 3: "Total \(1\)" looks like/],
+    ['name,note,disabled\na,"19 inch,yes\nb,ok,no\nc,rack 21",no', /line 2: a quote makes one cell .* up to line 4/],
+    ['Name,Standort\na,Bonn\nname,disabled\nb,no', /line 3: .* a second header, after the one in line 1/],
+    ['name,tags.site\na,x\nName,Site\nb,y', /line 3: .* a second header/],
+    ['name,tags.site\na,x\nSite,Name\ny,b', /line 3: .* a second header/],
   ] as const)
     t.throws(() => read(text, 'router'), { code: 'import-invalid', message }, text);
   for (const text of ['name,cost\na,1,\nb,2,', 'name,cost\nHall A,\nHall B,', 'name\na\n\nHall B', "name\na\n'#N/A"])
     t.is(read(text, 'router').wanted.length, 2, text);
+});
+
+test('a note of several lines is one cell, and its row is named; a title is no header, and ID is a country', (t) => {
+  const { wanted, warnings } = read('name,note,disabled\na,"one, two\nthree",yes\nb,,no', 'router');
+  t.like(wanted, [{ spec: { disabled: true } }, { line: 4 }]);
+  t.regex(`${warnings}`, /line 2: a quoted cell continues in the next lines/);
+  t.like(read('Name,Ann\n\nname,tags.country\na,ID', 'router').wanted, [{ name: 'a', tags: { country: 'ID' } }]);
+  t.is(read(`name\n${"'".repeat(20_000)}a`, 'service').wanted.length, 1);
 });
 
 test('an invisible character does not hide a column, and a cell without a column title is named', (t) => {

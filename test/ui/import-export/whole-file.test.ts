@@ -77,11 +77,12 @@ test.serial(
       ['update', `${update}kind: service\nid: absent`, /:5: .*\(not-found\)/],
       ['update', `${update}kind: service\nid: held\nversion: 1`, /:5: .*\(version-mismatch\)/],
       ['update', `${update}kind: service\nid: held\nspec: { terminatorStrategy: best }`, /:5: .*\(invalid-entity\)/],
-    ] as const) {
-      const { code, stderr } = await run(`model ${verb} -f FILE`, text);
-      t.is(code, 1, text);
-      t.regex(stderr, cause);
-    }
+    ] as const)
+      for (const flag of ['', ' --request-id never-used']) {
+        const { code, stderr } = await run(`model ${verb} -f FILE${flag}`, text);
+        t.is(code, 1, text);
+        t.regex(stderr, cause);
+      }
     t.is(await modelHash(), before);
     const valid =
       'kind: service\nname: s\nid: s\n---\nkind: policy\nname: p\nspec: { type: Dial, serviceRoles: ["@s", "@held"] }';
@@ -132,4 +133,19 @@ test.serial('policies of a file with posture checks need a confirmation that nam
   t.is((await run('model get policy guarded')).code, 1);
   t.is((await run('import FILE --yes --i-understand without-posture-checks', file)).code, 0);
   t.is((await run('model get policy guarded')).code, 0);
+  const later = ziti({ ...JSON.parse(file), identities: [{ name: 'bob' }] });
+  t.regex((await run('import FILE --yes', later)).stderr, /lose their posture checks/, 'the policy applies to bob too');
+});
+
+test.serial('the printed undo names the cluster as the command did, and works as it is printed', async (t) => {
+  const folder = temporaryDirectory('undo');
+  const [config, file] = [path.join(folder, 'other one.yaml'), path.join(folder, 'service.yaml')];
+  writeFileSync(config, `nats: ${cluster.natsUrl}\n`);
+  writeFileSync(file, 'kind: service\nname: taken-back\n');
+  const flags = ['--config', config, '--cluster', cluster.name];
+  const { stdout } = await callQuorate(['apply', '-f', file, '--yes', '--timeout', '30s', ...flags]);
+  const [, position = '', printed] = /Take it back with: quorate model undo (\S+)(.*)/.exec(stdout) ?? [];
+  t.is(printed, ` --config '${config}' --cluster ${cluster.name}`);
+  const undone = await callQuorate(['model', 'undo', position, '--yes', ...flags]);
+  t.true(undone.stdout.endsWith(`${printed}\n`), undone.stdout + undone.stderr);
 });

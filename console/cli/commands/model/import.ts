@@ -83,7 +83,7 @@ export const importCommand = defineCommand({
       const source = file.mayLoseConfigs && !leader.gates.includes('typed-config') ? withoutConfigs(file) : file;
       const rules = await entityRules(leader, entitiesByKind(source).keys());
       const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
-      const widensAccess = source.mayWidenAccess === true && 'policy' in plan.create;
+      const widensAccess = source.mayWidenAccess === true;
       const lines = [...planLines(out, source, plan), ...remarkLines(out, 'Will be refused', plan.refused)];
       const missing =
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??

@@ -66,7 +66,7 @@ function parseField(field: string, value: string, given: string): unknown {
   if (/^(?:null|Null|NULL|~)$/.test(value)) return null;
   if (type === 'text' && !/^["']/.test(value)) return value;
   // Most roles begin with #, which would start a comment in YAML, so split such lists by commas. Their items never contain one.
-  if (type === 'texts' && !/["'\n]/.test(value)) return itemsOf(value);
+  if (type === 'texts' && !/["'\n]|^- /.test(value)) return itemsOf(value);
   return specValue(field, parseValue(value, given));
 }
 

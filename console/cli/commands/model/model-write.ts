@@ -305,7 +305,7 @@ function precheckOptions(
   documents: readonly EntityDocument[],
 ): PrecheckOptions {
   const placeOf = (at: number): string => `${nameOfGiven(file)}:${documents[at]?.line}`;
-  return { client, signal, placeOf, mayRepeat: requestId !== undefined };
+  return { client, signal, placeOf, requestId };
 }
 
 function kindOf(document: EntityDocument, given: string | undefined): string {

@@ -31,7 +31,20 @@ export interface PrecheckOptions {
   /** Names the document with this index in messages. */
   readonly placeOf: (at: number) => string;
   /** A command with a request id may be a repetition, which finds its own changes in the model. */
-  readonly mayRepeat: boolean;
+  readonly requestId: string | undefined;
+}
+
+/** Whether the first write of the command was made before. A leader of version 0.1.0 cannot say, which counts as yes. */
+async function isRepetition(kind: string | undefined, { client, requestId }: PrecheckOptions): Promise<boolean> {
+  if (kind === undefined || requestId === undefined) return false;
+  try {
+    await client.request('model.get', { kind, changedBy: requestId });
+    return true;
+  } catch (error) {
+    const { code } = toQuorateError(error);
+    if (code !== 'not-found' && code !== 'invalid-request') throw error;
+    return code === 'invalid-request';
+  }
 }
 
 /** @throws QuorateError with which a controller would refuse one of the drafts. */
@@ -52,13 +65,14 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
     drafts.flatMap(({ kind, spec }) => referencesOf(kind, spec)),
     options,
   );
-  if (!options.mayRepeat) await fetchInto(planner, named, options);
+  const repeats = await isRepetition(drafts[0]?.kind, options);
+  if (!repeats) await fetchInto(planner, named, options);
   const seen = new Set<string>();
   checkEach(drafts, options, (draft) => {
     const { kind, name, id = defaultId(kind, name) } = draft;
     const key = `${kind}/${id}`;
     // A repeated command may have created the entity already, and other documents may refer to it.
-    if (options.mayRepeat && id !== undefined && !seen.has(key)) planner.remove({ kind, id });
+    if (repeats && id !== undefined && !seen.has(key)) planner.remove({ kind, id });
     seen.add(key);
     planner.put(planner.tryCreate(draft));
   });
@@ -71,7 +85,7 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
     options,
   );
   checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
-  if (options.mayRepeat) return;
+  if (await isRepetition(updates[0]?.kind, options)) return;
   const planner = new Planner(rules);
   const named = updates.flatMap(({ kind, ref, patch }): readonly Lookup[] => [
     { kind, id: ref },
