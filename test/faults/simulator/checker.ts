@@ -161,6 +161,7 @@ export class Checker {
   started(disk: SimulatedDisk, watched: Watched): void {
     const { id, generation, directory } = watched;
     this.#restoredBeforeItDied(disk);
+    this.#changedBeforeItDied(disk);
     const configuration = disk.model.meta()?.configuration;
     this.records.set(directory, {
       id,
@@ -382,17 +383,25 @@ export class Checker {
       generation > 0 &&
       configuration !== undefined &&
       !isRemovedBy(configuration, { id, generation }) &&
-      !this.#hasCommittedChange()
+      this.#unreportedChange() === undefined
     )
       this.violate('old directory', `${directoryOf(id, generation)} believes that it was removed, and it was not`);
   }
 
-  /** Whether a change of membership is committed whose outcome no member has reported yet. */
-  #hasCommittedChange(): boolean {
+  /** A change of membership that is committed, but whose outcome no member has reported yet. */
+  #unreportedChange(): Entry | undefined {
     const known = this.#configurations.at(-1)?.index ?? 0;
-    const isChange = ({ index, type }: Entry) =>
-      type === 'configuration' && index > known && index <= this.committedIndex;
-    return [...this.#written.values()].some(({ entry }) => isChange(entry));
+    const isChange = ({ index, term, type }: Entry) =>
+      type === 'configuration' && index > known && this.#committed[index]?.term === term;
+    return [...this.#written.values()].find(({ entry }) => isChange(entry))?.entry;
+  }
+
+  /** A model may store a change of membership, and its member die before it reports that. Others may learn of it by a snapshot. */
+  #changedBeforeItDied(disk: SimulatedDisk): void {
+    const [meta, change, before] = [disk.model.meta(), this.#unreportedChange(), this.lastConfiguration];
+    if (meta === undefined || change === undefined || before === undefined || meta.position.index < change.index)
+      return;
+    this.#checkChange(change.index, before, meta.configuration);
   }
 
   /** If two logs have an entry of one index and term, they are the same up to there: by induction over the one before it. */
@@ -768,6 +777,12 @@ export class Checker {
 
   /** Chapter 4: one voter at a time, or a joint configuration; a removed id comes back only as a learner of its next generation. */
   #checkChange(index: Index, before: Configuration, after: Configuration): void {
+    const found = this.#configurations.find((each) => each.index === index);
+    if (found !== undefined) {
+      if (!isSameConfiguration(found.configuration, after))
+        this.violate('membership', `the change at ${index} has another outcome than a model has stored`);
+      return;
+    }
     const last = this.#configurations.at(-1);
     if (last !== undefined && !isSameConfiguration(last.configuration, before))
       this.violate(
