@@ -126,13 +126,14 @@ test('a new leader takes the alarm over, and ends it only when all members agree
 });
 
 test('a follower has diverged if it has committed an entry that its leader lacks', (t) => {
-  const leader = { id: 'n1', term: 5, lastIndex: 12, commit: 11 };
+  const leader = { id: 'n1', term: 5, lastIndex: 12, commit: 9, stable: 11 };
   const log = { term: (index: number) => (index < 5 ? undefined : index <= 8 ? 2 : 5) };
   const diverged = (lastIndex: number, lastTerm: number, more = {}) =>
     hasDiverged({ leader: 'n1', term: 5, lastIndex, lastTerm, commit: lastIndex, ...more } as never, leader, log);
   t.true(diverged(13, 3), 'beyond the end');
   t.true(diverged(10, 3), 'another entry at that index');
   t.true(diverged(11, 3, { commit: 10 }), 'another entry below an uncommitted tail');
+  t.false(diverged(12, 3), 'the store may still hold an entry that is being replaced');
   t.false(diverged(8, 2), 'only behind');
   t.false(diverged(3, 1), 'behind the compaction point');
   t.false(diverged(13, 3, { commit: 8 }), 'an uncommitted tail');

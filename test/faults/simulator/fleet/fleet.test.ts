@@ -12,6 +12,11 @@ test('whole controllers and routers keep their promises through every kind of ep
   t.is(Object.keys(coverage).length, Object.keys(episodes).length);
 });
 
+test('a follower with lost writes is reported even if the leader cannot commit without it', async (t) => {
+  t.timeout(600_000);
+  t.deepEqual((await run(1798300469005, 1)).failures, []);
+});
+
 test('a seed repeats its schedule exactly', async (t) => {
   t.timeout(600_000);
   const [first, second] = [await run(99, 1), await run(99, 1)];
