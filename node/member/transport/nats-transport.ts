@@ -141,8 +141,8 @@ export class NatsTransport implements Transport {
 
   answer(handler: (from: string, verb: string, body: Uint8Array) => Promise<Uint8Array>): void {
     const callback = (error: unknown, message: Msg): void => {
-      const from = subjectToken(message.subject, 2);
       if (error !== null) return;
+      const from = subjectToken(message.subject, 2);
       if (!isOwnInbox(this.#subjects, message.reply, ['controller'], from)) return this.#drop('reply');
       handler(from, subjectRest(message.subject, 3), message.data).then(
         (body) => respond(message, answerOk, body),

@@ -44,9 +44,10 @@ export class BootstrapLock {
     const { subjects, nodeId } = this.#context;
     const connection = this.#connection;
     this.#subscription ??= connection.subscribe(subjectPatternsOf(subjects.cluster).api('leader', '*', 'status.get'), {
-      callback: (error, { subject, reply }) => {
-        if (error !== null || !isOwnInbox(subjects, reply, ['controller', 'operator'], subjectToken(subject, 2)))
-          return;
+      callback: (error, message) => {
+        if (error !== null) return;
+        const { subject, reply } = message;
+        if (!isOwnInbox(subjects, reply, ['controller', 'operator'], subjectToken(subject, 2))) return;
         const answer = { node: nodeId, bytesMax: connection.info?.max_payload ?? answerBytesMax };
         connection.publish(reply, encodeAnswer('status.get', this.#parts.report.status(), answer));
       },
