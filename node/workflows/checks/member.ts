@@ -4,6 +4,7 @@ import { formatCount, plural } from '../../../messaging/text/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
   bestSuccessor,
+  heardNow,
   heardOf,
   inabilityIn,
   isHealthy,
@@ -104,10 +105,14 @@ export const quorumWithoutIt: Check = {
 export const failuresSurvived: Check = {
   name: 'failures-survived',
   remedy: 'Join another voter before or soon after: `quorate members join ID`.',
-  answer: (facts, { after: { failuresSurvived: after } }) => {
+  answer: (facts, { parameters, target, after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
     const said = `it survives ${plural(after, 'failure')} afterwards, ${before} before`;
-    return after < before || after === 0 ? warn(said) : ok(said);
+    if (after >= before && after > 0) return ok(said);
+    const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
+    if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
+    const { node } = blank.status;
+    return warn(said, `${node} is blank, and can take its place: \`quorate members replace ${target} ${node}\`.`);
   },
 };
 

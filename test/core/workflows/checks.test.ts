@@ -39,6 +39,14 @@ test('every check of every workflow is tried here, and made to pass and not to p
   }
 });
 
+test('a removal that costs fault tolerance advises a replacement if a blank controller waits', (t) => {
+  const check = checks.get('failures-survived');
+  const facts = healthy(remove);
+  const remedyWith = (heard: typeof facts.heard) => check && evaluate(check, { ...facts, heard }, remove).remedy;
+  t.regex(remedyWith(facts.heard) ?? '', /members replace c x/);
+  t.regex(remedyWith(facts.heard.filter(({ status }) => status.node !== 'x')) ?? '', /members join ID/);
+});
+
 test('on a healthy cluster each workflow may run', (t) => {
   for (const parameters of [join, joinLearner, remove, removeLeader, transfer, transferAny]) {
     const facts = healthy(parameters);
