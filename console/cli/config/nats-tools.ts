@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
@@ -49,18 +50,35 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
   const context = readsContext && !hasAddress && toolsAddress.length === 0 ? selectedContext(env) : null;
   const hasCredentials = ownCredentials.some((setting) => sourceOf(setting, sources) !== undefined);
   const named = fromVariables(credentials, env);
+  const addressed = [...fromContext([address], context), ...toolsAddress];
+  const given = [named, fromContext(credentials, context), addressed.flatMap(credentialsInAddress)];
   const fallback = new Map([
-    ...fromContext([address, ...tls], context),
-    ...toolsAddress,
+    ...addressed.map(withoutCredentials),
+    ...fromContext(tls, context),
     ...fromVariables(tls, env),
-    ...(hasCredentials ? [] : named.length > 0 ? named : fromContext(credentials, context)),
+    ...(hasCredentials ? [] : (given.find(({ length }) => length > 0) ?? [])),
   ]);
   return { flags, env, file, fallback };
 }
 
 type Entry = readonly [string, Given];
 
-function entryOf({ setting }: Equivalent, raw: unknown, source: string): readonly Entry[] {
+const userInfo = /(?<=^|,|\/\/)([^,/]*)@/g;
+
+/** The NATS tools read `nats://USER:PASSWORD@host` and `nats://TOKEN@host`. */
+function credentialsInAddress([, { raw, source }]: Entry): readonly Entry[] {
+  const [, info = ''] = [...String(raw).matchAll(userInfo)][0] ?? [];
+  const [first, ...rest] = info.split(':').map((part) => percentDecoded(part));
+  return rest.length === 0
+    ? entryOf({ setting: own.token }, first, source)
+    : [...entryOf({ setting: own.user }, first, source), ...entryOf({ setting: own.password }, rest.join(':'), source)];
+}
+
+function withoutCredentials([name, { raw, source }]: Entry): Entry {
+  return [name, { raw: typeof raw === 'string' ? raw.replaceAll(userInfo, '') : raw, source }];
+}
+
+function entryOf({ setting }: Pick<Equivalent, 'setting'>, raw: unknown, source: string): readonly Entry[] {
   return raw === undefined || raw === null || raw === '' ? [] : [[setting.env ?? '', { raw, source }]];
 }
 
@@ -80,6 +98,14 @@ interface NatsContext {
 
 const remedy = 'Select another one with `nats context select`, or name the servers with --nats.';
 
+const fileFields = ['creds', 'nkey', 'ca', 'cert', 'key'];
+
+/** A path may name a variable, as in `$HOME/admin.creds`. An unknown one stays, so that the error shows it. */
+function expanded(path: unknown, env: NodeJS.ProcessEnv): unknown {
+  if (typeof path !== 'string') return path;
+  return path.replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => env[braced ?? bare] ?? whole);
+}
+
 function selectedContext(env: NodeJS.ProcessEnv): NatsContext | null {
   const folder = join(dirname(userFolder('config', env)), 'nats');
   const selection = join(folder, 'context.txt');
@@ -88,7 +114,9 @@ function selectedContext(env: NodeJS.ProcessEnv): NatsContext | null {
   const path = join(folder, 'context', `${name}.json`);
   const text = readTextFile(path, { what: 'the context of the nats CLI', remedy });
   try {
-    return { name, fields: z.record(z.string(), z.unknown()).parse(JSON.parse(text)) };
+    const fields = z.record(z.string(), z.unknown()).parse(JSON.parse(text));
+    for (const field of fileFields) fields[field] = expanded(fields[field], env);
+    return { name, fields };
   } catch {
     // The parser's message would quote the file, which may hold a password.
     throw new QuorateError('invalid-config', `the context of the nats CLI ${path} is not a JSON object`, { remedy });

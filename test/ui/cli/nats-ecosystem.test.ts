@@ -32,6 +32,7 @@ function written(name: string, text: string): string {
 written('nats/context.txt', 'edge\n');
 written('nats/context/edge.json', '{"url":"tls://a:1,tls://b:1","creds":"/edge.creds","user":"","tls_first":true}');
 written('nats/context/other.json', '{"url":"tls://other:1","user":"bob","password":"secret"}');
+written('nats/context/home.json', '{"url":"tls://home:1","creds":"$KEYS/admin.creds"}');
 written('nats/context/broken.json', '{"password":"secret"');
 
 function resolved(env: NodeJS.ProcessEnv, flags: Sources['flags'] = {}, file: Sources['file'] = null, isClient = true) {
@@ -48,6 +49,9 @@ test('the settings of the NATS tools come last, and their credentials go only to
   t.is(resolved({ NATS_CONTEXT: 'other', NATS_CREDS: '/env.creds' }), 'tls://other:1 /env.creds');
   t.is(resolved(variables), 'tls://url:1 /env.creds');
   t.is(resolved({ NATS_URL: 'tls://url:1' }), 'tls://url:1');
+  t.is(resolved({ NATS_URL: 'tls://bob:a%40:b@c:1,tls://bob:x@d:1' }), 'tls://c:1,tls://d:1 bob a@:b');
+  t.is(resolved({ ...variables, NATS_URL: 'tls://bob:x@c:1' }), 'tls://c:1 /env.creds');
+  t.is(resolved({ NATS_CONTEXT: 'home', KEYS: '/keys' }), 'tls://home:1 /keys/admin.creds');
   t.is(resolved(variables, { user: 'alice' }), 'tls://url:1 alice');
   t.is(resolved(variables, { nats: 'tls://flag:1' }), 'tls://flag:1');
   t.is(resolved({ NATS_CREDS: '/env.creds' }, { nats: 'tls://flag:1' }), 'tls://flag:1 /env.creds');
@@ -59,7 +63,7 @@ test('the settings of the NATS tools come last, and their credentials go only to
 
 test('a wrong setting of the NATS tools is named by its source, without its secrets', (t) => {
   t.throws(() => resolved({ NATS_URL: 'http://a' }), { message: /^NATS_URL: .* is not an address/ });
-  t.throws(() => resolved({ NATS_URL: 'nats://bob:secret@a' }), { message: /^NATS_URL: "nats:\/\/\*\*\*@a" holds/ });
+  t.throws(() => resolved({ NATS_URL: 'http://bob:secret@a' }), { message: /^NATS_URL: "http:\/\/a" is not/ });
   t.throws(() => resolved({ NATS_CONTEXT: 'gone' }), { message: /gone\.json .*does not exist/ });
   t.throws(() => resolved({ NATS_CONTEXT: 'broken' }), { message: /broken\.json is not a JSON object$/ });
 });
