@@ -13,6 +13,8 @@ export interface Access {
   /** As it was when the command began. */
   readonly deployment: Deployment;
   readonly servers: readonly string[];
+  /** The servers expect the TLS handshake before their greeting. */
+  readonly tlsFirst?: boolean;
   /** Whether the confirmation of a server counts if that server cannot be reached for a test. */
   readonly acceptsUntested?: boolean;
   /** Called under the lock of the folder, just before a revocation is saved. It prevents the revocation by throwing. */
@@ -33,9 +35,9 @@ export function accessTo(store: AuthStore, servers: readonly string[] | undefine
 }
 
 /** The flags with which another command uses the same folder and servers. */
-export function flagsOf({ store, deployment, servers }: Access): FolderFlags {
+export function flagsOf({ store, deployment, servers, tlsFirst }: Access): FolderFlags {
   const isOwn = servers.join() === serversOf(deployment).join();
-  return folderFlags({ directory: store.directory, servers: isOwn ? undefined : servers });
+  return folderFlags({ directory: store.directory, servers: isOwn ? undefined : servers, tlsFirst });
 }
 
 /**
@@ -64,10 +66,11 @@ export function keyFileOf(access: Omit<Access, 'servers'>, who: Pick<Identity, '
 export function commonOptions({
   store,
   deployment,
+  tlsFirst,
 }: Access): Pick<ConnectionOptions, 'name' | 'tls' | 'connectTimeoutMs'> {
   return {
     name: `quorate ${deployment.cluster} ${registrarName}`,
-    tls: { caFile: store.authorityFile },
+    tls: { caFile: store.authorityFile, handshakeFirst: tlsFirst },
     connectTimeoutMs: connectMaxMs,
   };
 }

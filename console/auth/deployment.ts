@@ -189,6 +189,14 @@ export function withEnrolment(deployment: Deployment, enrolment: Enrolment, now:
   return { ...deployment, enrolments: [...others, enrolment] };
 }
 
+export function hasToken({ enrolments }: Deployment, router: string): boolean {
+  return enrolments.some((each) => each.router === router);
+}
+
+export function withoutToken(deployment: Deployment, router: string): Deployment {
+  return { ...deployment, enrolments: deployment.enrolments.filter((each) => each.router !== router) };
+}
+
 export function withoutExpired(deployment: Deployment, now: number): Deployment {
   const enrolments = deployment.enrolments.filter(({ expiresAt }) => expiresAt > now);
   return enrolments.length === deployment.enrolments.length ? deployment : { ...deployment, enrolments };
@@ -204,6 +212,7 @@ export function enrolled(deployment: Deployment, router: string, publicKey: stri
   if (isUsed || isRevoked)
     throw new QuorateError('enrolment-refused', 'the key belongs to somebody else, or was revoked', {
       remedy: 'Let the router make a key of its own: `quorate router enrol` with an empty directory.',
+      details: { isRevoked },
     });
   const rest = { ...deployment, enrolments: deployment.enrolments.filter((each) => each !== enrolment) };
   return withIdentity(rest, { role: 'router', name: router, publicKey, createdAt: now });

@@ -1,5 +1,5 @@
 /** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { makeDirectory } from '../../messaging/make-directory.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
@@ -25,7 +25,7 @@ const acceptedMaxMs = 30_000;
 const acceptedPollMs = 100;
 
 /**
- * Can be repeated with the same token and folder: an existing key is used again, and nothing is sent if NATS already accepts it.
+ * Can be repeated with the same token and folder: an existing key is used again unless it was revoked, and nothing is sent if NATS already accepts it.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
@@ -35,7 +35,7 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   const present = existsSync(files.config) ? readTextFile(files.config) : null;
   const config = routerConfig(token, directory, files.config, present);
   // A router may run from this directory, and must keep its authority if the enrolment fails.
-  const tls = { caFile: `${files.authority}.next` };
+  const tls = { caFile: `${files.authority}.next`, handshakeFirst: token.tlsFirst };
   write(tls.caFile, token.authority);
   try {
     const own = { servers: token.servers, tls, name: `quorate enrol ${token.router}` };
@@ -68,13 +68,17 @@ function refuseOtherRouter(token: EnrolmentToken, directory: string): void {
 }
 
 async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFile: string }, now: number) {
-  const publicKey = keyIn(own.nkeySeedFile);
+  const { nkeySeedFile } = own;
+  let publicKey = keyIn(nkeySeedFile);
   if (await isTaken(own)) return publicKey;
-  const { byHand = false } = await handIn(
-    await withToken(token, own, `${own.nkeySeedFile}.token`, now),
-    token,
-    publicKey,
-  );
+  const submit = async () => handIn(await withToken(token, own, `${nkeySeedFile}.token`, now), token, publicKey);
+  const { byHand = false } = await submit().catch((error: unknown) => {
+    if (toQuorateError(error).details?.['isRevoked'] !== true) throw error;
+    // The seed may still be valid in another cluster, so keep it.
+    renameSync(nkeySeedFile, `${nkeySeedFile}.revoked`);
+    publicKey = keyIn(nkeySeedFile);
+    return submit();
+  });
   if (byHand && !(await isTaken(own)))
     throw new QuorateError('operation-failed', 'the key is recorded, but the NATS servers do not have it yet', {
       remedy: `${copyRemedy} Then run the same command again.`,

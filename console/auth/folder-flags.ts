@@ -12,6 +12,7 @@ export interface Folder {
   readonly directory: string;
   /** The value of --nats, if it replaces the servers of the deployment. */
   readonly servers?: readonly string[] | undefined;
+  readonly tlsFirst?: boolean | undefined;
 }
 
 /** Text to append to a command. Each is empty, or begins with a space. */
@@ -22,9 +23,10 @@ export interface FolderFlags {
   readonly dirAndNats: string;
 }
 
-export function folderFlags({ directory, servers }: Folder): FolderFlags {
+export function folderFlags({ directory, servers, tlsFirst }: Folder): FolderFlags {
   const dir = resolve(directory) === resolve(defaultFolder) ? '' : ` --dir ${shellWord(resolve(directory))}`;
-  return { dir, dirAndNats: servers === undefined ? dir : `${dir} --nats ${shellWord(servers.join(','))}` };
+  const nats = servers === undefined ? '' : ` --nats ${shellWord(servers.join(','))}`;
+  return { dir, dirAndNats: `${dir}${nats}${tlsFirst === true ? ' --tls-first' : ''}` };
 }
 
 /** An error whose remedy names a command that uses the folder. `defineFolderCommand` supplies the flags. */

@@ -5,6 +5,7 @@ import { type Access, withControllers } from './access.js';
 import {
   type Deployment,
   type Identity,
+  identityOf,
   inOperatorMode,
   isOperatorMode,
   keysOf,
@@ -14,6 +15,7 @@ import {
   withIdentity,
   withKeys,
   withoutIdentity,
+  withoutToken,
 } from './deployment.js';
 import type { Applied } from './effect.js';
 import { type Marked, markRevoked } from './model-mark.js';
@@ -93,12 +95,13 @@ export async function revokeKeys(access: Access, who: Who, now: number): Promise
   const isOperator = isOperatorMode(access.deployment);
   if (isOperator && role === 'router') return (await operatorMode()).revokeRouter(access, name, now);
   const isRepeated = isOperator && wasRevoked(access.deployment, who);
-  const applied = await applyChange(
-    access,
-    who,
-    (held) => (isRepeated ? held : withoutIdentity(held, role, name, now)),
-    now,
-  );
+  const make = (held: Deployment): Deployment => {
+    if (isRepeated) return held;
+    const rest = role === 'router' ? withoutToken(held, name) : held;
+    const hasKey = role !== 'router' || identityOf(held, role, name) !== undefined;
+    return hasKey ? withoutIdentity(rest, role, name, now) : rest;
+  };
+  const applied = await applyChange(access, who, make, now);
   access.store.removeKey(who);
   // Whatever the servers did: the mark exists for those that still accept the key.
   const marked = role === 'router' ? await withControllers(access, (client) => markRevoked(client, name, now)) : null;

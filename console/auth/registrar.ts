@@ -19,6 +19,7 @@ export interface RegistrarOptions {
   readonly store: AuthStore;
   /** Addresses of the NATS servers. Default: those of the deployment. */
   readonly servers: readonly string[] | undefined;
+  readonly tlsFirst?: boolean;
   readonly signal: AbortSignal;
   readonly say: (sentence: string) => void;
 }
@@ -32,8 +33,8 @@ const refusalSaidEveryMs = 1_000;
 
 /** Runs until `signal` is aborted. @throws QuorateError if NATS cannot be reached. */
 export async function runRegistrar(options: RegistrarOptions): Promise<void> {
-  const { store, servers, signal, say } = options;
-  const access = accessTo(store, servers);
+  const { store, servers, tlsFirst, signal, say } = options;
+  const access = { ...accessTo(store, servers), tlsFirst };
   const { deployment } = access;
   const subjects = subjectsOf(deployment.cluster);
   const connection = await connectAs(access, registrar, true);
@@ -66,8 +67,9 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
 
   connection.subscribe(subjectPatternsOf(deployment.cluster).enrolment('*'), {
     callback: (error, message) => {
+      if (error !== null) return;
       const router = subjectToken(message.subject, 1);
-      if (error !== null || !isOwnInbox(subjects, message.reply, ['enrolment'], router)) return;
+      if (!isOwnInbox(subjects, message.reply, ['enrolment'], router)) return;
       if (waiting >= waitingMax) {
         answer(message, { v: protocolVersion, ok: false, error: new QuorateError('overloaded').toWire() });
         return;

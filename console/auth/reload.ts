@@ -17,8 +17,9 @@ import type { AuthStore } from './store.js';
 const commandMaxMs = 60_000;
 const effectMaxMs = 10_000;
 const effectPollMs = 50;
-/** A server may close a connection that arrives while it reloads, so it counts as away only after this time. */
+/** A server may close a connection that arrives while it reloads, or let it hang. It counts as away only after both limits. */
 const awayAfterMs = 2_000;
+const awayAttemptsMin = 3;
 
 /** Whether a reload reaches every server without somebody's help. */
 export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {
@@ -60,7 +61,7 @@ export async function changeAndReload(
     const isComplete = reloadsAll(store, changed);
     const beganAt = performance.now();
     const deadline = beganAt + effectMaxMs;
-    for (;;) {
+    for (let attempt = 1; ; attempt += 1) {
       const servers = await Promise.all(
         access.servers.map(async (server) => ({
           server,
@@ -71,7 +72,7 @@ export async function changeAndReload(
       if (!has('outdated') && !has('away')) return { reload: done.done ? done : copiedByHand, seen: true, servers };
       if (!done.done) return { reload: done, seen: null, servers };
       // A signal reaches only the server of this machine.
-      const mayFollow = has('outdated') || performance.now() - beganAt < awayAfterMs;
+      const mayFollow = has('outdated') || attempt < awayAttemptsMin || performance.now() - beganAt < awayAfterMs;
       if (has('applied') && !(isComplete && mayFollow)) return { reload: done, seen: null, servers };
       // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
       if (performance.now() > deadline) return { reload: done, seen: has('outdated') ? false : null, servers };

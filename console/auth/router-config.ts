@@ -20,8 +20,8 @@ export function routerConfig(token: EnrolmentToken, directory: string, path: str
   const { servers: nats, cluster, router: id } = token;
   const files = routerFilesIn(directory);
   const key = token.jwt === undefined ? { nkeySeedFile: files.seed } : { credsFile: files.creds };
-  if (present === null)
-    return toYaml({ nats, cluster, ...key, tls: { caFile: files.authority }, router: { id, dataDir: directory } });
+  const tls = { caFile: files.authority, first: token.tlsFirst };
+  if (present === null) return toYaml({ nats, cluster, ...key, tls, router: { id, dataDir: directory } });
   return withSettings(present, path, {
     nats,
     cluster,
@@ -31,7 +31,8 @@ export function routerConfig(token: EnrolmentToken, directory: string, path: str
     tokenFile: null,
     nkeySeedFile: key.nkeySeedFile ?? null,
     credsFile: key.credsFile ?? null,
-    'tls.caFile': files.authority,
+    'tls.caFile': tls.caFile,
+    'tls.first': tls.first ?? null,
     'router.id': id,
     'router.dataDir': path === files.config ? directory : undefined,
   });

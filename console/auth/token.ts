@@ -10,6 +10,8 @@ const tokenSchema = z.object({
   cluster: identifierSchema,
   router: identifierSchema,
   servers: z.array(z.string().max(512)).min(1).max(32),
+  /** These servers expect the TLS handshake before their greeting. */
+  tlsFirst: z.boolean().optional(),
   seed: z.string().max(128),
   /** Only in operator mode. */
   jwt: z.string().max(4_096).optional(),

@@ -199,7 +199,7 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
       : fail(
           'nats-permissions',
           `${url} refused what ${role} ${name} needs: ${shown}${more}`,
-          'Grant the NATS user these subjects; docs/protocol.md lists all that each role needs.',
+          `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/protocol.md lists all that each role needs.`,
         ),
   ];
 }

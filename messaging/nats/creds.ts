@@ -1,5 +1,5 @@
 /** Creds files, as `nsc` writes them: the JWT of a user, and the seed of its key. Nothing here verifies a JWT; NATS does. */
-import { chownSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chownSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import * as z from 'zod';
 import { publicKeyOf } from './nkeys.js';
 
@@ -27,7 +27,7 @@ const userClaimsSchema = z.object({
   iss: z.string(),
   /** Seconds since 1970. */
   iat: z.number(),
-  nats: z.object({ issuer_account: z.string().optional() }),
+  nats: z.object({ issuer_account: z.string().optional(), tags: z.array(z.string()).optional() }),
 });
 export type UserClaims = z.infer<typeof userClaimsSchema>;
 
@@ -36,6 +36,24 @@ export function userClaimsOf(text: string): UserClaims | null {
   const payload = /eyJ[\w-]+\.([\w-]+)\.[\w-]+/.exec(text)?.[1] ?? '';
   try {
     return userClaimsSchema.parse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8')));
+  } catch {
+    return null;
+  }
+}
+
+export const speakerTag = (speaker: string): string => `quorate:${speaker}`;
+
+const holders = ['controller', 'router', 'admin', 'read-only'] as const;
+
+/** Whose creds these are; null unless Quorate has signed them. A file that cannot be read is reported by the connection. */
+export function holderOfCreds(
+  file: string | undefined,
+): { readonly speaker: (typeof holders)[number]; readonly name: string } | null {
+  try {
+    // A pipe can be read only once.
+    const claims = file !== undefined && statSync(file).isFile() ? userClaimsOf(readFileSync(file, 'utf8')) : null;
+    const speaker = holders.find((each) => claims?.nats.tags?.includes(speakerTag(each)));
+    return claims === null || speaker === undefined ? null : { speaker, name: claims.name };
   } catch {
     return null;
   }

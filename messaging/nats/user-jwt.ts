@@ -1,11 +1,15 @@
 /** Signs the JWTs of users for NATS's operator mode. The signing key's scope in the account decides what a user may do. */
 import { encodeUser } from '@nats-io/jwt';
 import { isIdentifier } from '../identifiers.js';
+import { speakerTag } from './creds.js';
 import { signerOf } from './nkeys.js';
+import type { Speaker } from './permissions.js';
 
 export interface ScopedUser {
   readonly name: string;
   readonly publicKey: string;
+  /** Recorded as a tag, by which the command line recognises whose creds it has. It grants nothing. */
+  readonly speaker?: Speaker;
   /** Milliseconds since 1970; absent: never. */
   readonly expiresAt?: number;
 }
@@ -18,8 +22,12 @@ export interface Signer {
 }
 
 /** @throws RangeError if the name is not one token. NATS puts it into subjects unchecked: a user `*` would act as everyone. */
-export function signScopedUser({ name, publicKey, expiresAt }: ScopedUser, { account, seed }: Signer): Promise<string> {
+export function signScopedUser(
+  { name, publicKey, speaker, expiresAt }: ScopedUser,
+  { account, seed }: Signer,
+): Promise<string> {
   if (!isIdentifier(name)) throw new RangeError(`not a subject token: ${JSON.stringify(name)}`);
   const exp = expiresAt === undefined ? undefined : Math.ceil(expiresAt / 1_000);
-  return encodeUser(name, publicKey, account, {}, { signer: signerOf(seed), scopedUser: true, exp });
+  const user = speaker === undefined ? {} : { tags: [speakerTag(speaker)] };
+  return encodeUser(name, publicKey, account, user, { signer: signerOf(seed), scopedUser: true, exp });
 }

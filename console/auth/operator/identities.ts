@@ -31,8 +31,9 @@ export function signIdentity(
   who: Who,
   publicKey: string,
 ): Promise<string> {
-  const seed = signingSeed(store, speakerOf(principalOf(who)));
-  return signScopedUser({ name: who.name, publicKey }, { account: trust.account, seed });
+  const speaker = speakerOf(principalOf(who));
+  const signer = { account: trust.account, seed: signingSeed(store, speaker) };
+  return signScopedUser({ name: who.name, publicKey, speaker }, signer);
 }
 
 /** Creates a key, replaces the identity's creds file, and returns the public key. */

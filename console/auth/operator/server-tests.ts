@@ -54,10 +54,12 @@ export async function testLeaf(
 ): Promise<ServerEffect> {
   const server = `leaf ${leaf.name}`;
   const [address = ''] = serversOf({ hosts: [leaf.host], port: leaf.port });
+  // A generated leaf node greets before the handshake, whatever the cluster's servers do.
+  const options = commonOptions({ ...access, tlsFirst: false });
   const isConfirmed = (await confirming).includes(leafServerName(leaf.name));
   const deadline = performance.now() + effectMaxMs;
   for (;;) {
-    const { state, name } = await tryRevocation(address, keys, commonOptions(access));
+    const { state, name } = await tryRevocation(address, keys, options);
     // From here, the address may lead to another server, as when two sites use the same private network.
     const isThisLeaf = name === leafServerName(leaf.name);
     if (state === 'applied' && isThisLeaf) return { server, state };

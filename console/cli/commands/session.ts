@@ -21,7 +21,7 @@ export type ConnectionSettings = SettingValues<typeof connectionSettings>;
 /** Connects, runs `work`, and closes the connection, also after an error or an interruption. */
 export async function withSession<T>(
   context: Pick<CommandContext, 'out'>,
-  given: ClientSettings & { readonly requestId?: string | undefined },
+  given: ClientSettings & { readonly requestId?: string | undefined; readonly speaksAs?: 'controller' },
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
   // Loaded on demand, so that `--help` and completion start faster.
@@ -35,7 +35,7 @@ export async function withSession<T>(
   const options: ConnectionOptions = {
     ...connectionOptions(given),
     name: `quorate ${given.as}`,
-    inbox: subjectsOf(given.cluster).inbox('operator', given.as),
+    inbox: subjectsOf(given.cluster).inbox(given.speaksAs ?? 'operator', given.as),
     waitMs: given.timeoutMs,
   };
   const missing = lacksOf(options.servers, options);

@@ -194,7 +194,8 @@ export const clientSettings = {
     key: 'as',
     placeholder: 'NAME',
     group: 'Connection',
-    describe: 'Name of the operator, which the credentials must allow, and which is recorded with each change',
+    describe:
+      'Name of the operator, which the credentials must allow, and which is recorded with each change. A creds file from `quorate auth` supplies it',
     defaultText: 'your login name',
     schema: text(identifierSchema)
       .optional()

@@ -23,7 +23,20 @@ export async function sourcesOf(
   const isClient = asksControllers(command);
   const file = isClient ? await inContext({ flags, env, file: found }, config !== undefined, choose) : found;
   const sources = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
-  return command.settings['credsFile'] === connectionSettings.credsFile ? withNatsTools(sources, isClient) : sources;
+  if (command.settings['credsFile'] !== connectionSettings.credsFile) return sources;
+  const all = withNatsTools(sources, isClient);
+  return isClient ? await withNameOfCreds(all) : all;
+}
+
+/** NATS refuses an operator's creds under any other name, so their name is a better default than the login name. */
+async function withNameOfCreds(sources: Sources): Promise<Sources> {
+  const { as, credsFile } = clientSettings;
+  if (sourceOf(as, sources) !== undefined || sourceOf(credsFile, sources) === undefined) return sources;
+  const { holderOfCreds } = await import('../../../messaging/nats/creds.js');
+  const holder = holderOfCreds(resolveSettings({ credsFile }, sources).credsFile);
+  if (holder?.speaker !== 'admin' && holder?.speaker !== 'read-only') return sources;
+  const name = { raw: holder.name, source: 'the creds file' };
+  return { ...sources, fallback: new Map(sources.fallback).set(as.env ?? '', name) };
 }
 
 export function asksControllers(command: Command): boolean {

@@ -16,6 +16,8 @@ export interface Target {
   readonly from: string;
   /** Name of the context, if the cluster comes from one. */
   readonly context: string | null;
+  /** The config file, if the operator has named one. */
+  readonly namedFile: string | undefined;
   /** The flags of this command that chose the cluster and the credentials, each after a space. No flag holds a secret. */
   readonly flags: string;
 }
@@ -26,8 +28,9 @@ export function targetOf(sources: Sources): Target {
   const { cluster, nats } = resolveSettings(named, sources);
   const from = sourceOf(named.cluster, sources) ?? sourceOf(named.nats, sources) ?? 'no other is configured';
   const { file } = sources;
+  const { namedFile } = resolveSettings({ namedFile: configSetting }, sources);
   const context = file !== null && file.title === from ? file.context : null;
-  return { cluster, servers: nats, from, context, flags: connectionFlagsIn(sources) };
+  return { cluster, servers: nats, from, context, namedFile, flags: connectionFlagsIn(sources) };
 }
 
 function connectionFlagsIn({ flags }: Sources): string {

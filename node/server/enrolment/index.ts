@@ -91,7 +91,8 @@ async function issue(
   // Sign first, so that an unreadable signing key does not use up the token.
   const { signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
   const account = userClaimsOf(readCreds(config.nats.credsFile ?? ''))?.nats.issuer_account ?? '';
-  const jwt = await signScopedUser({ name: router, publicKey }, { account, seed: readSigningSeed(signingKeyFile) });
+  const signer = { account, seed: readSigningSeed(signingKeyFile) };
+  const jwt = await signScopedUser({ name: router, publicKey, speaker: 'router' }, signer);
   if (patch === null) return jwt;
   await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);
   log.info('signed the key of a router', { router, publicKey });

@@ -288,16 +288,15 @@ test.serial(
       what: 'the router to be refused',
     });
     t.regex(refused.message, /was revoked/);
-    // The key that was revoked is not let in again, by whatever token.
-    t.regex(
-      (await run('router', 'enrol', '--token', await tokenOf(), '--data-dir', directory)).stderr,
-      /enrolment-refused/,
-    );
+    const withdrawn = await tokenOf();
+    t.regex((await run('auth', 'revoke', 'router', 'edge-1', ...auth)).stdout, /^✔/);
+    t.regex((await run('router', 'enrol', '--token', withdrawn, '--data-dir', directory)).stderr, /enrolment-refused/);
 
-    const anew = path.join(temporaryDirectory('edge-1'), 'data');
-    t.is((await run('router', 'enrol', '--token', await tokenOf(), '--data-dir', anew)).code, 0);
+    // The key that was revoked is not let in again, so the router makes another.
+    t.is((await run('router', 'enrol', '--token', await tokenOf(), '--data-dir', directory)).code, 0);
+    t.is(await refusalOf(secured, path.join(directory, 'router.seed.revoked')), 'nats-refused');
     await router.stop();
-    const second = await startQuorate(['router', '--config', path.join(anew, 'quorate.yaml')]);
+    const second = await startQuorate(['router', '--config', path.join(directory, 'quorate.yaml')]);
     await eventually(async () => (await view())?.online === true, {
       what: 'the router to be online again',
       show: second.logs,
@@ -309,7 +308,7 @@ test.serial(
       '--token',
       await tokenForNobody(auth),
       '--data-dir',
-      path.join(anew, 'x'),
+      path.join(directory, 'x'),
     );
     t.regex(orphan.stderr, /auth serve/);
     t.is(store.read().enrolments.length, 1);

@@ -98,7 +98,7 @@ step('without a reload command, each step of an enrolment says what to copy; wit
     t.regex((await auth('push')).stdout, /^✔.*\n.*tested on 2 servers/);
     await auth('set', '--reload-by-signal', '--json');
   };
-  t.regex((await auth('certificate')).stdout, /copy \S+server\.pem and \S+server\.key to each host/);
+  t.regex((await auth('certificate')).stdout, /^▲.*\n.*copy \S+server\.pem and \S+server\.key to each host/);
   const registrar = await startQuorate(['auth', 'serve', '--dir', store.directory]);
   await registrar.waitForLog('cannot reload every NATS server');
   const made = await auth('enrol', 'router', 'edge-1');

@@ -16,7 +16,7 @@ import { defaultFolder, type Folder, FolderError } from '../../../auth/folder-fl
 import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
 import { AuthStore } from '../../../auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
-import { choice, onOff, path, text } from '../../config/setting.js';
+import { choice, onOff, path, type SettingTable, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 
@@ -39,6 +39,11 @@ export const reachSetting = setting({
   // Not `.optional()`: it would apply the default when the flag is absent.
   schema: z.union([z.undefined(), connectionSettings.nats.schema]),
 });
+
+export const reachSettings = {
+  servers: reachSetting,
+  tlsFirst: connectionSettings.tlsFirst,
+} as const satisfies SettingTable;
 
 export const acceptUntestedSetting = setting({
   flag: 'accept-untested',
@@ -72,7 +77,8 @@ export function checkName(role: ManagedRole, name: string): void {
 }
 
 export function accessOf(given: Folder & { readonly acceptsUntested?: boolean }): Access {
-  return { ...accessTo(openStore(given.directory), given.servers), acceptsUntested: given.acceptsUntested };
+  const { directory, servers, tlsFirst, acceptsUntested } = given;
+  return { ...accessTo(openStore(directory), servers), tlsFirst, acceptsUntested };
 }
 
 /** In operator mode, revoking the key of a controller does not end all access of its host. */
@@ -151,6 +157,7 @@ export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Ident
     keyPathOf(access, who),
     '--tls-ca',
     store.authorityFile,
+    ...(access.tlsFirst === true ? ['--tls-first'] : []),
     // Any controller may become the leader, which enrols the routers.
     ...(isOperator && who.role === 'controller' ? ['--router-signing-key-file', signingKeyFile(store, 'router')] : []),
   ]

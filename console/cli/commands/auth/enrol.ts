@@ -15,7 +15,7 @@ import { parentSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration } from '../../config/setting.js';
 import { argument, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
-import { accessOf, folderSetting, nameArgument, openStore, reachSetting } from './common.js';
+import { accessOf, folderSetting, nameArgument, openStore, reachSetting, reachSettings } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 const validMinMs = 1_000;
@@ -39,7 +39,7 @@ export const authEnrolCommand = defineFolderCommand({
   },
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     valid: setting({
       flag: 'valid',
       placeholder: 'TIME',
@@ -74,6 +74,8 @@ export const authEnrolCommand = defineFolderCommand({
       cluster: deployment.cluster,
       router: given.name,
       servers,
+      // A generated leaf node greets before the handshake.
+      tlsFirst: (given.tlsFirst && (given.routerServers !== undefined || ofLeaves.length === 0)) || undefined,
       ...key,
       authority: readFileSync(store.authorityFile, 'utf8'),
       expiresAt,
@@ -111,7 +113,7 @@ export const authServeCommand = defineFolderCommand({
   description:
     'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. Only enrolment needs it, and in operator mode nothing does.',
   runsUntilStopped: true,
-  settings: { directory: folderSetting, servers: reachSetting, exitWithParent: parentSetting },
+  settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
   examples: [{ comment: 'While routers are set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
   async run(context, given) {
     if (isOperatorMode(accessOf(given).deployment))
@@ -122,6 +124,7 @@ export const authServeCommand = defineFolderCommand({
     await runRegistrar({
       store: openStore(given.directory),
       servers: given.servers,
+      tlsFirst: given.tlsFirst,
       signal: stopSignal(context, given.exitWithParent),
       say: (sentence) => context.out.io.stderr.write(`${new Date().toISOString()} ${escapedLine(sentence)}\n`),
     });

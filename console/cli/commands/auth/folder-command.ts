@@ -10,8 +10,8 @@ export const defineFolderCommand: typeof defineCommand = (definition) =>
         return (await definition.run(context, given)) ?? 0;
       } catch (error) {
         if (!(error instanceof FolderError)) throw error;
-        const { directory = defaultFolder, servers }: Partial<Folder> = given;
-        throw Object.assign(error, { remedy: error.remedyWith(folderFlags({ directory, servers })) });
+        const { directory = defaultFolder, servers, tlsFirst }: Partial<Folder> = given;
+        throw Object.assign(error, { remedy: error.remedyWith(folderFlags({ directory, servers, tlsFirst })) });
       }
     },
   });

@@ -21,7 +21,7 @@ import {
   done,
   folderSetting,
   nameArgument,
-  reachSetting,
+  reachSettings,
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
@@ -35,7 +35,7 @@ export const authAddCommand = defineFolderCommand({
   args: { role: roleArgument, name: nameArgument },
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     access: setting({
       flag: 'access',
       placeholder: 'admin|read-only',
@@ -107,7 +107,7 @@ export const authListCommand = defineFolderCommand({
   path: ['auth', 'list'],
   summary: 'List who may connect, who no longer may, and which tokens are still unused',
   description: 'In operator mode, the enrolled routers and their tokens are read from the model.',
-  settings: { directory: folderSetting, servers: reachSetting, watch: watchSetting },
+  settings: { directory: folderSetting, ...reachSettings, watch: watchSetting },
   examples: [
     {
       comment: 'Which routers?',

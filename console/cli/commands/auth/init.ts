@@ -294,7 +294,7 @@ export const authCertificateCommand = defineFolderCommand({
     if (out.json) return out.printJson({ hosts, days: serverDays, certificate, reload: told });
     out.print(
       [
-        done(out, `${certificate} is valid for ${serverDays} days, for ${hosts.join(', ')}`),
+        (told.done ? done : pending)(out, `${certificate} is valid for ${serverDays} days, for ${hosts.join(', ')}`),
         `  ${told.sentence}`,
         ...(reloadCommand === null
           ? []

@@ -20,7 +20,7 @@ import {
   done,
   exitCodeOf,
   folderSetting,
-  reachSetting,
+  reachSettings,
 } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
@@ -43,7 +43,7 @@ export const authLeafCommand = defineFolderCommand({
   },
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     acceptsUntested: acceptUntestedSetting,
     host: setting({
       flag: 'host',

@@ -5,6 +5,7 @@ import { plural } from '../../../../messaging/text/words.js';
 import { type Access, flagsOf } from '../../../auth/access.js';
 import {
   type Deployment,
+  hasToken,
   isOperatorMode,
   known,
   managedRoles,
@@ -25,7 +26,7 @@ import {
   folderSetting,
   nameArgument,
   pending,
-  reachSetting,
+  reachSettings,
   refuseWithoutEffect,
   remainingAccess,
 } from './common.js';
@@ -58,7 +59,7 @@ export const authRevokeCommand = defineFolderCommand({
   },
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,
   },
@@ -85,6 +86,7 @@ export const authRevokeCommand = defineFolderCommand({
 async function refuseUnknown({ deployment }: Access, role: (typeof revocable)[number], name: string): Promise<void> {
   // In operator mode, routers are known to the model, and a revocation can be repeated.
   if (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name }))) return;
+  if (role === 'router' && hasToken(deployment, name)) return;
   if (role === 'leaf') (await operatorMode()).knownLeaf(deployment, name);
   else known(deployment, role, name);
 }
@@ -150,7 +152,7 @@ export const authPushCommand = defineFolderCommand({
     'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was away, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     acceptsUntested: acceptUntestedSetting,
     yes: yesSetting,
   },

@@ -17,7 +17,7 @@ import {
   exitCodeOf,
   folderSetting,
   nameArgument,
-  reachSetting,
+  reachSettings,
   refuseWithoutEffect,
   roleArgument,
 } from './common.js';
@@ -33,7 +33,7 @@ export const authRotateCommand = defineFolderCommand({
   args: { role: roleArgument, name: nameArgument },
   settings: {
     directory: folderSetting,
-    servers: reachSetting,
+    ...reachSettings,
     keepOld: setting({
       flag: 'keep-old',
       group: 'Options',

@@ -1,5 +1,7 @@
 /** `quorate check nats`: tests whether the NATS servers meet the needs of a deployment. */
+
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { holderOfCreds } from '../../../../messaging/nats/creds.js';
 import type { Role } from '../../../nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';
@@ -37,10 +39,14 @@ interface Named {
   readonly as?: string | undefined;
   readonly controllerId?: string | undefined;
   readonly routerId?: string | undefined;
+  readonly credsFile?: string | undefined;
 }
 
-/** Whose credentials are tested. Those of a context, and those with an operator's name, are an operator's. */
+/** Whose credentials are tested. Unless they say so themselves, those of a context or with --as are an operator's. */
 function holderOf(given: Named, isContext: boolean): { readonly role: Role; readonly name: string } {
+  const held = holderOfCreds(given.credsFile);
+  if (held !== null && given.role === undefined && (given.id ?? given.as ?? held.name) === held.name)
+    return { role: held.speaker === 'admin' ? 'operator' : held.speaker, name: held.name };
   const ids = { controller: given.controllerId, router: given.routerId };
   const service = (['controller', 'router'] as const).find((each) => ids[each] !== undefined);
   const role = given.role ?? (isContext || given.as !== undefined ? undefined : service) ?? 'operator';
@@ -61,7 +67,7 @@ export const checkNatsCommand = defineCommand({
       group: 'Options',
       choices: ['controller', 'router', 'operator', 'read-only'],
       describe:
-        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service',
+        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` that of its owner',
       defaultText: 'operator',
       schema: choice(['controller', 'router', 'operator', 'read-only']).optional(),
     }),

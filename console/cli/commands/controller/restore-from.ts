@@ -3,7 +3,7 @@
  * controller.
  */
 import { resolve } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
@@ -17,7 +17,7 @@ import {
 } from '../../config/common.js';
 import { onOff, path, text } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
-import type { ClientSettings } from '../session.js';
+import type { ClientSettings, Session } from '../session.js';
 import { originOf, withSession } from '../session.js';
 
 /** Loaded on demand, so that `--help` does not wait for SQLite. */
@@ -106,9 +106,11 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   const cluster = given.cluster ?? found.manifest.clusterName;
   const by = { requestedBy: given.as, origin: originOf() };
   const request = { directory: resolve(dataDirectory), cluster, nodeId, file: found, by };
-  await withSession(context, { ...given, cluster }, ({ client }) => offline.checkOfflineRestore(request, client));
-  const start = startCommandOf(given, request);
-  const about = { directory: request.directory, node: nodeId, cluster, start, found };
+  const isOwnKey = await withEitherKey(context, { ...given, cluster }, nodeId, ({ client }) =>
+    offline.checkOfflineRestore(request, client),
+  );
+  const { start, missing } = startCommandOf({ ...given, isOwnKey, config: context.target?.namedFile }, request);
+  const about = { directory: request.directory, node: nodeId, cluster, start, missing, found };
   if (given.dryRun) {
     tell(context, { ...about, restored: null });
     return 0;
@@ -116,6 +118,25 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   const restored = await out.during(`Writing ${request.directory}`, offline.restoreOffline(request));
   tell(context, { ...about, restored });
   return 0;
+}
+
+/** Runs `check` with the credentials of an operator or of the controller. Returns whether the controller can use them. */
+async function withEitherKey(
+  context: CommandContext,
+  given: ClientSettings,
+  nodeId: string,
+  check: (session: Session) => Promise<void>,
+): Promise<boolean> {
+  const refusalOf = (checking: Promise<void>): Promise<unknown> =>
+    checking.then(
+      () => null,
+      (error: unknown) => (toQuorateError(error).code === 'nats-refused' ? error : Promise.reject(error)),
+    );
+  const asOperator = await refusalOf(withSession(context, given, check));
+  if (asOperator === null && given.credsFile === undefined && given.nkeySeedFile === undefined) return true;
+  const asController = await refusalOf(withSession(context, { ...given, as: nodeId, speaksAs: 'controller' }, check));
+  if (asOperator !== null && asController !== null) throw asOperator;
+  return asController === null;
 }
 
 /** Refuses other configured sources of a first model, because the next start would ignore them without a word. */
@@ -138,12 +159,14 @@ interface Told {
   readonly node: string;
   readonly cluster: string;
   readonly start: string;
+  /** The options that the operator must add to `start`. */
+  readonly missing: readonly string[];
   readonly found: SnapshotFile;
   /** Null for a dry run. */
   readonly restored: { readonly clusterId: string; readonly position: Position } | null;
 }
 
-function tell({ out }: CommandContext, { found, restored, ...about }: Told): void {
+function tell({ out }: CommandContext, { found, restored, missing, ...about }: Told): void {
   const { path: file, sizeBytes, sha256, manifest } = found;
   const { clusterName, createdAt, createdBy, countByKind, meta } = manifest;
   if (out.json) {
@@ -185,21 +208,29 @@ function tell({ out }: CommandContext, { found, restored, ...about }: Told): voi
     out.note('Nothing was changed.');
     return;
   }
+  const how = missing.length === 0 ? '' : `, and add ${listed(missing)}`;
   out.print(
-    `${out.style('good', '✔')} ${directory} is restored. Start it:\n\n  ${start}\n\nThen start the others on blank directories, and join each: quorate members join ID`,
+    `${out.style('good', '✔')} ${directory} is restored. Start it${how}:\n\n  ${start}\n\nThen start the others on blank directories, and join each: quorate members join ID`,
   );
 }
 
-/** Repeats every option of the connection that has just worked. Secrets have no flags, so none is printed. */
+/** Repeats the options of the connection that a controller can use. Secrets have no flags, so none is printed. */
 function startCommandOf(
-  given: RestoreFromSettings,
+  given: RestoreFromSettings & { readonly isOwnKey: boolean; readonly config: string | undefined },
   { directory, cluster, nodeId }: { readonly directory: string; readonly cluster: string; readonly nodeId: string },
-): string {
-  const flags: Record<string, FlagValue> = { cluster, id: nodeId, 'data-dir': directory };
+): Pick<Told, 'start' | 'missing'> {
+  const flags: Record<string, FlagValue> = { config: given.config, cluster, id: nodeId, 'data-dir': directory };
   for (const name of Object.keys(connectionSettings) as (keyof typeof connectionSettings)[]) {
     const { flag } = connectionSettings[name];
-    if (flag !== undefined) flags[flag] ??= given[name];
+    const isKey = name === 'credsFile' || name === 'nkeySeedFile';
+    if (flag !== undefined && (given.isOwnKey || !isKey)) flags[flag] ??= given[name];
   }
-  if (given.nats.join(',') === defaultServer) flags['nats'] = undefined;
-  return startCommand(flags);
+  const hasWebSockets = given.nats.some((server) => /^wss?:/.test(server));
+  if (hasWebSockets || given.nats.join(',') === defaultServer) flags['nats'] = undefined;
+  const keyFlag = given.credsFile === undefined ? '--nkey-seed-file' : '--creds-file';
+  const missing = [
+    ...(given.isOwnKey ? [] : [`${keyFlag} with the key of ${nodeId}`]),
+    ...(hasWebSockets ? ['--nats with addresses that are not WebSockets'] : []),
+  ];
+  return { start: startCommand(flags), missing };
 }

@@ -219,7 +219,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   const { out } = context;
   const { adoptHosts, adoptPlan } = await bundles();
   const detour = detourOf(given, store);
-  const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested };
+  const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested, tlsFirst: given.tlsFirst };
   // The operator has confirmed the removal, which is no permission to override a check of the revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
   const revokeCommand = `quorate auth revoke controller ${id}${flagsOf(access).dirAndNats}`;

@@ -7,11 +7,10 @@ import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { listed } from '../../../../messaging/text/words.js';
 import { type Access, accessTo, flagsOf, isDetour } from '../../../auth/access.js';
-import { identityOf, isOperatorMode } from '../../../auth/deployment.js';
+import { hasToken, identityOf } from '../../../auth/deployment.js';
 import type { Applied } from '../../../auth/effect.js';
 import { revokeKeys } from '../../../auth/keys.js';
 import { allOfKind, markRevoked, routerEntity } from '../../../auth/model-mark.js';
-import { changeAndReload } from '../../../auth/reload.js';
 import { referencesOf } from '../../../import-export/entity-rules.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
@@ -58,8 +57,10 @@ export const routersRetireCommand = defineFolderCommand({
   async run(context, given) {
     const { out, signal } = context;
     const { id } = given;
-    const { acceptsUntested } = given;
-    const access = given.keepKey ? null : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested };
+    const { acceptsUntested, tlsFirst } = given;
+    const access = given.keepKey
+      ? null
+      : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested, tlsFirst };
     return withSession(context, given, async ({ client, connection }) => {
       if (!given.dryRun) await refuseReadOnly(connection, given);
       const findings = await out.during('Running the checks', findingsOf(client, access, id));
@@ -149,24 +150,13 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
 }
 
 function hasKeyIn({ deployment }: Access, id: string): boolean {
-  return (
-    identityOf(deployment, 'router', id) !== undefined || deployment.enrolments.some(({ router }) => router === id)
-  );
+  return identityOf(deployment, 'router', id) !== undefined || hasToken(deployment, id);
 }
 
 async function revoke(access: Access, name: string, now: number): Promise<Applied> {
-  const who = { role: 'router', name } as const;
-  if (isOperatorMode(access.deployment) || identityOf(access.deployment, 'router', name) !== undefined) {
-    const { marked, ...applied } = await revokeKeys(access, who, now);
-    if (marked instanceof QuorateError) throw marked;
-    return applied;
-  }
-  // Static keys, and none is left: withdraw a token, and test the servers.
-  return changeAndReload(
-    access,
-    (held) => ({ ...held, enrolments: held.enrolments.filter(({ router }) => router !== name) }),
-    now,
-  );
+  const { marked, ...applied } = await revokeKeys(access, { role: 'router', name }, now);
+  if (marked instanceof QuorateError) throw marked;
+  return applied;
 }
 
 async function retire(
