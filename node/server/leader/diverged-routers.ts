@@ -49,7 +49,12 @@ export class DivergedRouters {
         message: `${routersInWords(stuck)} ${stuck.length === 1 ? 'holds' : 'hold'} other entities than the cluster, and did not reload`,
         remedy: 'Restart the routers that `quorate routers --offline` lists. Routers before 0.3.0 cannot be reloaded.',
       });
-    return [...this.#reloads.values()].some(({ lastAtMs }) => nowMs - lastAtMs < reloadTakesMs);
+    return differing.some((id) => this.isReloading(id, nowMs));
+  }
+
+  isReloading(router: string, nowMs: number): boolean {
+    const reload = this.#reloads.get(router);
+    return reload !== undefined && nowMs - reload.lastAtMs < reloadTakesMs;
   }
 
   report(objections: readonly Objection[]): void {

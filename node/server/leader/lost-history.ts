@@ -141,7 +141,10 @@ export class LostHistory {
     const { voters } = meta.configuration;
     const isCopied = voters.filter((node) => this.#isCopy(node)).length * 2 > voters.length;
     // A router that once matched this history has gone wrong since, and says nothing about the cluster's past.
-    const unverified = differing.filter(({ id }) => !this.#arrival.wasVerified(id));
+    // The verdict on a router that is being reloaded is about contents that it may no longer hold.
+    const unverified = differing.filter(
+      ({ id }) => !this.#arrival.wasVerified(id) && !this.#diverged.isReloading(id, now),
+    );
     const witnesses = witnessesOfLoss({ clusterId: meta.clusterId, isCopied, objections, differing: unverified });
     const mayBegin = this.#recentLoss() === undefined && isGateRaised(model, 'lasting-journal');
     if (witnesses.length > 0 && mayBegin) return this.#begin(witnesses);

@@ -17,6 +17,11 @@ test('a follower with lost writes is reported even if the leader cannot commit w
   t.deepEqual((await run(1798300469005, 1)).failures, []);
 });
 
+test('a router that was just reloaded is no second witness of a lost history', async (t) => {
+  t.timeout(600_000);
+  t.deepEqual((await run(1798300469903, 1)).failures, []);
+});
+
 test('a seed repeats its schedule exactly', async (t) => {
   t.timeout(600_000);
   const [first, second] = [await run(99, 1), await run(99, 1)];
