@@ -45,7 +45,9 @@ test('a router goes through a migration, a restore, a dead leader and an outage 
   await serves('web', 'mail', 'shop');
 
   await router.close();
-  t.is((await cluster.settled({ except: ['edge'] })).counts.applied, 0);
+  await eventually(async () => (await cluster.settled({ except: ['edge'] })).counts.applied === 0, {
+    what: 'the leader to hear that the router has left',
+  });
   await cluster.close();
   t.false(existsSync(options.dataDirectory));
 });

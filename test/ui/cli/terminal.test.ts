@@ -87,7 +87,7 @@ withTerminal('what is shown fits a narrow terminal, and is coloured on it', asyn
   for (const [args, expected] of [
     [['status'], /ID +ROLE +TERM/],
     [['members', 'remove', follower, '--dry-run'], /Nothing was changed/],
-    [['check', 'nats'], /there is only one NATS server/],
+    [['check', 'nats', '--verbose'], /there is only one NATS server/],
   ] as const) {
     const terminal = await start(args, 50);
     t.is(await terminal.waitForExit(), 0);
