@@ -102,7 +102,10 @@ export async function listenIfAlone(context: Context): Promise<void> {
   await listenForOthers(
     context,
     remedy,
-    (other) => other.clusterId !== meta.clusterId && ((isJustBegun && !isShared) || isServed(other)),
+    (other) =>
+      other.node !== config.nodeId &&
+      other.clusterId !== meta.clusterId &&
+      ((isJustBegun && !isShared) || isServed(other)),
   );
 }
 
@@ -145,11 +148,9 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
 export async function listenForOthers(
   { config, client }: Pick<Context, 'client'> & { readonly config: Pick<ControllerConfig, 'cluster' | 'nodeId'> },
   remedy: string,
-  counts: (other: NodeStatus) => boolean = () => true,
+  counts: (heard: NodeStatus) => boolean = ({ node }) => node !== config.nodeId,
 ): Promise<void> {
-  const there = (await client.collectStatus(listenMs)).filter(
-    (other) => other.clusterId !== null && other.node !== config.nodeId && counts(other),
-  );
+  const there = (await client.collectStatus(listenMs)).filter((other) => other.clusterId !== null && counts(other));
   const first = there[0];
   if (first === undefined) return;
   throw new QuorateError(

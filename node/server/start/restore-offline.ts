@@ -54,7 +54,8 @@ export async function checkOfflineRestore(request: OfflineRestore, client: ApiCl
   refuseUnlessBlank(inspectDirectory(request.directory), request);
   const config = { cluster: request.cluster, nodeId: request.nodeId };
   const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${request.nodeId}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} --cluster ${request.cluster}\`.`;
-  await listenForOthers({ config, client }, remedy);
+  // No controller runs in this process, so one with the same id is a member of a running cluster too.
+  await listenForOthers({ config, client }, remedy, () => true);
 }
 
 /** Makes the directory that of the only voter of a new cluster, or leaves it blank. */

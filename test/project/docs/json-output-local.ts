@@ -397,6 +397,8 @@ export const restoreFromSchema = z.object({
   cluster: z.string(),
   /** The command that starts the controller. */
   start: z.string(),
+  /** The options that must be added to that command. */
+  missing: z.array(z.string()),
   file: z.object({
     path: z.string(),
     sizeBytes: z.int(),

@@ -51,6 +51,8 @@ test('check nats tests as the owner of the creds, and a controller with the wron
       { outcome: 'ok' },
     );
   }
+  const named = await callQuorate(['check', 'nats', '--json', '--role', 'controller', ...as('controller', 'ctrl1')]);
+  t.like(JSON.parse(named.stdout), { name: 'ctrl1' });
   const summed = await callQuorate(['check', 'nats', ...as('operator', 'bob')]);
   t.regex(summed.stdout, /checks passed +\(--verbose lists them\)/);
   const wrong = await node(...as('operator', 'alice'));
@@ -71,14 +73,19 @@ test("restore --from works with the controller's key or an operator's, and print
   const restore = (id: string, ...flags: readonly string[]) =>
     callQuorate(['restore', '--from', file, '--id', id, '--data-dir', temporaryDirectory('blank'), ...flags]);
   t.regex((await restore('ctrl2', ...as('operator', 'alice'))).stderr, /cluster-exists/);
+  t.regex(
+    (await restore('ctrl1', ...as('controller', 'ctrl1'))).stderr,
+    /cluster-exists/,
+    'its only member has this id',
+  );
   await first.stop();
 
   const byOperator = await restore('ctrl1', ...as('operator', 'alice'));
-  t.regex(byOperator.stdout, /Start it, and add --creds-file with the key of ctrl1:/);
+  t.regex(byOperator.stdout, /Start it, and add --creds-file with the key of ctrl1 and --router-signing-key-file:/);
   t.notRegex(byOperator.stdout, /alice\.creds/);
   writeFileSync(config, 'node:\n  name: from-the-file\n');
   const { stdout, stderr } = await restore('ctrl1', '--config', config, ...as('controller', 'ctrl1'));
-  const [, printed = ''] = /Start it:\n\n {2}quorate (.*)/.exec(stdout) ?? [];
+  const [, printed = ''] = /Start it.*:\n\n {2}quorate (.*)/.exec(stdout) ?? [];
   t.true(printed.includes(`--config ${config}`), stdout + stderr);
   const second = await startQuorate(printed.split(' '));
   await untilServing();

@@ -45,8 +45,8 @@ interface Named {
 /** Whose credentials are tested. Unless they say so themselves, those of a context or with --as are an operator's. */
 function holderOf(given: Named, isContext: boolean): { readonly role: Role; readonly name: string } {
   const held = holderOfCreds(given.credsFile);
-  if (held !== null && given.role === undefined && (given.id ?? given.as ?? held.name) === held.name)
-    return { role: held.speaker === 'admin' ? 'operator' : held.speaker, name: held.name };
+  if (held !== null && (given.id ?? given.as ?? held.name) === held.name)
+    return { role: given.role ?? (held.speaker === 'admin' ? 'operator' : held.speaker), name: held.name };
   const ids = { controller: given.controllerId, router: given.routerId };
   const service = (['controller', 'router'] as const).find((each) => ids[each] !== undefined);
   const role = given.role ?? (isContext || given.as !== undefined ? undefined : service) ?? 'operator';

@@ -5,6 +5,7 @@
 import { resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { holderOfCreds } from '../../../../messaging/nats/creds.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../../presentation/start-command.js';
@@ -109,7 +110,7 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   const isOwnKey = await withEitherKey(context, { ...given, cluster }, nodeId, ({ client }) =>
     offline.checkOfflineRestore(request, client),
   );
-  const { start, missing } = startCommandOf({ ...given, isOwnKey, config: context.target?.namedFile }, request);
+  const { start, missing } = startCommandOf(context, { ...given, isOwnKey }, request);
   const about = { directory: request.directory, node: nodeId, cluster, start, missing, found };
   if (given.dryRun) {
     tell(context, { ...about, restored: null });
@@ -166,7 +167,7 @@ interface Told {
   readonly restored: { readonly clusterId: string; readonly position: Position } | null;
 }
 
-function tell({ out }: CommandContext, { found, restored, missing, ...about }: Told): void {
+function tell({ out }: CommandContext, { found, restored, ...about }: Told): void {
   const { path: file, sizeBytes, sha256, manifest } = found;
   const { clusterName, createdAt, createdBy, countByKind, meta } = manifest;
   if (out.json) {
@@ -181,7 +182,7 @@ function tell({ out }: CommandContext, { found, restored, missing, ...about }: T
     });
     return;
   }
-  const { directory, node, cluster, start } = about;
+  const { directory, node, cluster, start, missing } = about;
   const pairs = [
     ['file', `${file} (${formatBytes(sizeBytes)}): complete and undamaged`],
     [
@@ -216,10 +217,12 @@ function tell({ out }: CommandContext, { found, restored, missing, ...about }: T
 
 /** Repeats the options of the connection that a controller can use. Secrets have no flags, so none is printed. */
 function startCommandOf(
-  given: RestoreFromSettings & { readonly isOwnKey: boolean; readonly config: string | undefined },
+  { target, env }: CommandContext,
+  given: RestoreFromSettings & { readonly isOwnKey: boolean },
   { directory, cluster, nodeId }: { readonly directory: string; readonly cluster: string; readonly nodeId: string },
 ): Pick<Told, 'start' | 'missing'> {
-  const flags: Record<string, FlagValue> = { config: given.config, cluster, id: nodeId, 'data-dir': directory };
+  const config = target?.namedFile;
+  const flags: Record<string, FlagValue> = { config, cluster, id: nodeId, 'data-dir': directory };
   for (const name of Object.keys(connectionSettings) as (keyof typeof connectionSettings)[]) {
     const { flag } = connectionSettings[name];
     const isKey = name === 'credsFile' || name === 'nkeySeedFile';
@@ -230,6 +233,11 @@ function startCommandOf(
   const keyFlag = given.credsFile === undefined ? '--nkey-seed-file' : '--creds-file';
   const missing = [
     ...(given.isOwnKey ? [] : [`${keyFlag} with the key of ${nodeId}`]),
+    // The secrets of the NATS tools do not apply beside --nats.
+    ...(['password', 'token'] as const)
+      .filter((secret) => given[secret] !== undefined && !env[connectionSettings[secret].env ?? ''])
+      .map((secret) => `--${secret}-file`),
+    ...(config === undefined && holderOfCreds(given.credsFile) !== null ? ['--router-signing-key-file'] : []),
     ...(hasWebSockets ? ['--nats with addresses that are not WebSockets'] : []),
   ];
   return { start: startCommand(flags), missing };
