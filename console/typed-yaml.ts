@@ -192,7 +192,8 @@ function refuseMisleading(
 ): void {
   const isJson = (isMap(document.contents) || isSeq(document.contents)) && document.contents.flow === true;
   const anchors = new Map<string, Node>();
-  const used = new Set<string>();
+  /** As in `firm: &co Ltd`. Only an alias shows that an anchor was meant. */
+  const unusedOnTags = new Map<string, Node>();
   let aliases = 0;
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
     new YamlProblem(lineAt(node.range?.[0]), message, remedy);
@@ -205,7 +206,7 @@ function refuseMisleading(
       if (isAlias(node)) {
         const anchor = anchors.get(node.source);
         aliases += 1;
-        used.add(node.source);
+        unusedOnTags.delete(node.source);
         if (anchor === undefined)
           throw problem(
             node,
@@ -218,6 +219,8 @@ function refuseMisleading(
         return;
       }
       if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      if (node.anchor !== undefined && text !== null && isScalar(node) && node.type === 'PLAIN' && isTag(ancestors))
+        unusedOnTags.set(node.anchor, node);
       if (node.tag !== undefined && !knownTag.test(node.tag)) {
         const tag = node.tag.replace('tag:yaml.org,2002:', '!!');
         throw problem(node, `the tag ${tag} is not supported`, 'Remove it, or quote a text that begins with !.');
@@ -243,14 +246,12 @@ function refuseMisleading(
       if (lost !== undefined) throw problem(node, readAsComment(lost), quoteRoles);
     },
   });
-  // As in `firm: &co Ltd`. Only an alias shows that an anchor was meant.
-  for (const [name, node] of text === null ? [] : anchors)
-    if (!used.has(name) && isScalar(node) && node.type === 'PLAIN' && typeof node.value === 'string')
-      throw problem(
-        node,
-        readAsAnchor(name),
-        'Quote a text that begins with &. If it is an anchor, remove it: nothing refers to it.',
-      );
+  for (const [name, node] of unusedOnTags)
+    throw problem(
+      node,
+      readAsAnchor(name),
+      'Quote a text that begins with &. If it is an anchor, remove it: nothing refers to it.',
+    );
 }
 
 const readAsAnchor = (name: string): string => `YAML reads &${name} as an anchor, not as a value`;

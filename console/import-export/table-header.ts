@@ -71,13 +71,22 @@ export function findHeader(text: string): Header | null {
       if (columns !== null && columns.known > (best?.known ?? 0))
         best = { ...columns, line, offset, separator, rivalLine };
     }
-    if (best !== null && best.line < line && firstRow(rest, best.separator).length === best.titles.length)
+    if (best !== null && best.line < line && mayBeEntity(firstRow(rest.split('\n', 1).join(), best.separator)))
       rivalLine = best.line;
     const isWhole = best?.titles.filter((title) => title !== '').length === best?.known;
     offset = text.indexOf('\n', offset) + 1;
     if (offset === 0 || (best !== null && (best.known >= 2 || isWhole))) break;
   }
   return best;
+}
+
+/** The usual labels in a title block, in English and German. */
+const label = /^(?:date|datum|stand|author|autor|owner|title|titel|version|created|erstellt|exported|updated)\b|:$/i;
+
+/** Whether a row is neither empty, nor a sentence, nor a labelled value such as `Date,2026-01-05`. */
+function mayBeEntity(cells: readonly string[]): boolean {
+  const [first, ...others] = cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
+  return first !== undefined && !label.test(first) && (others.length > 0 || !first.includes(' '));
 }
 
 /** Recognises a table by a header with at least two known columns. */

@@ -10,7 +10,7 @@ import { formulaError, type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
 import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
 import type { Remark, Source, Wanted } from './source.js';
-import { columnsOf, findHeader, type Header, separators } from './table-header.js';
+import { columnsOf, findHeader, type Header, type Meaning, separators } from './table-header.js';
 
 export interface TableSource extends Source {
   /** Those of the notes that say what was ignored or assumed. */
@@ -118,16 +118,20 @@ class Table {
     this.#noteShape({ line, cells }, given.name ?? given.id ?? '');
   }
 
-  /** Two stray quotes, as for inches, make one cell of all rows between them. */
+  /**
+   * Two stray quotes, as for inches, make one cell of all rows between them. A note of several lines looks the same, except that
+   * it has no kinds, numbers or booleans in the places of those columns.
+   */
   #refuseSwallowedRows({ line, cells }: Row): void {
-    const { separator, titles } = this.#header;
+    const { separator, meanings } = this.#header;
     const lines = cells.join(separator).split('\n');
     if (lines.length === 1) return;
     this.#longRows.push(line);
-    if (titles.length > 1 && lines.every((each) => each.split(separator).length === titles.length))
+    const rows = lines.map((each) => each.split(separator, meanings.length));
+    if (meanings.some((meaning, at) => rows.filter((row) => isTypedValue(meaning, row[at])).length > 1))
       this.#refuse(
         line,
-        `a quote makes one cell of the text up to line ${line + lines.length - 1}, although each line looks like a row`,
+        `a quote makes one cell of the text up to line ${line + lines.length - 1}, although these lines look like rows`,
         'If they are rows, put each cell with a quote between quotes, and write its own quote twice: "19""". Otherwise write the cell in one line.',
       );
   }
@@ -366,6 +370,11 @@ const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
 /** Usual names of a spreadsheet's row of totals, and a database's count of rows. A router may have such a name, too. */
 const footerName =
   /^(?:(?:grand |sub)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?)(?::.*| \(.*\))?|\(\d+ rows?\b.*\))$/i;
+
+function isTypedValue(meaning: Meaning | null, cell = ''): boolean {
+  if (meaning?.what === 'kind') return kindCalled(cell) !== undefined;
+  return meaning?.what === 'field' && typeof specValue(meaning.field, cell.trim()) !== 'string';
+}
 
 function kindCalled(cell: string | undefined): string | undefined {
   return kindsInLowerCase.get(cell?.trim().toLowerCase() ?? '');

@@ -103,6 +103,7 @@ test('YAML that would be misread is refused with its line', (t) => {
     ['name: Room #12', /^f:1: YAML reads #12 as a comment/],
     ['tags:\n  note: Room #12 east', /^f:2: YAML reads #12 as a comment/],
     ['tags:\n  room: 5 #12', /^f:2: YAML reads #12 as a comment/],
+    ['tags:\n  firm: &co 24', /^f:2: YAML reads &co as an anchor/],
     ['tags:\n  firm: &co Ltd', /^f:2: YAML reads &co as an anchor/],
     ['name: a\ntags: &t {}\n---\nname: b\ntags: *t', /^f:5: \*t refers to no anchor/],
     ['spec: &s { a: *s }', /^f:1: \*s refers to a value that contains it/],
@@ -115,7 +116,7 @@ test('YAML that would be misread is refused with its line', (t) => {
   const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
   t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
   const older =
-    '%YAML 1.1\n---\nname: &n a\ntags: {b: *n}\nspec:\n  cost: 1_000\n  disabled: y\n  noTraversal: true #12';
+    '%YAML 1.1\n---\nname: &unused a\ntags: {c: &n a, b: *n}\nspec:\n  cost: 1_000\n  disabled: y\n  noTraversal: true #12';
   t.like(parseDocuments(older, 'f'), [{ tags: { b: 'a' }, spec: { cost: 1_000, disabled: true } }]);
   t.deepEqual(parseSets(['roleAttributes=- a']), { roleAttributes: ['a'] });
   const noted =

@@ -110,6 +110,9 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     ['name,cost\na,5\nTotal (1),5', /line 3: "Total \(1\)" looks like/],
     ['name,note,disabled\na,"19 inch,yes\nb,ok,no\nc,rack 21",no', /line 2: a quote makes one cell .* up to line 4/],
     ['Name,Standort\na,Bonn\nname,disabled\nb,no', /line 3: .* a second header, after the one in line 1/],
+    ['name,note,disabled\na,"19 inch,yes\nb,ok\nc,rack 21",no', /line 2: a quote makes one cell/],
+    ['kind,name,note\nrouter,a,"19 inch\nrouter,b,21"', /line 2: a quote makes one cell/],
+    ['Name,Standort,Notiz\na,Bonn\n\nname,disabled\nb,no', /line 4: .* a second header/],
     ['name,tags.site\na,x\nName,Site\nb,y', /line 3: .* a second header/],
     ['name,tags.site\na,x\nSite,Name\ny,b', /line 3: .* a second header/],
   ] as const)
@@ -123,6 +126,13 @@ test('a note of several lines is one cell, and its row is named; a title is no h
   t.like(wanted, [{ spec: { disabled: true } }, { line: 4 }]);
   t.regex(`${warnings}`, /line 2: a quoted cell continues in the next lines/);
   t.like(read('Name,Ann\n\nname,tags.country\na,ID', 'router').wanted, [{ name: 'a', tags: { country: 'ID' } }]);
+  for (const text of [
+    'name,address\na,"Main St 5\nBerlin, Germany"',
+    'name,cost,note\na,5,"Contact:\nAnn, Bob, Eve"',
+    'Name,Ann Smith\nDate,2026-01-05\n\nname,cost\na,5',
+    'Name,Router list,\n,,\nname,cost,disabled\na,5,no',
+  ])
+    t.like(read(text, 'router').wanted, [{ name: 'a' }], text);
   t.is(read(`name\n${"'".repeat(20_000)}a`, 'service').wanted.length, 1);
 });
 
