@@ -21,6 +21,9 @@ export function lacksOf(reached: readonly string[], credentials: Omit<Connection
  * The client library ignores the scheme `tls://` and would accept a server without TLS. One address with TLS therefore requires
  * it of all servers.
  */
+/** Matches `USER:PASSWORD@` or `TOKEN@` in each address of a list, also if the secret has a comma, a slash or an @ in it. */
+export const userInfoPattern = /(?<=^|,|:\/\/)(?:(?!:\/\/)[^@])*@(?:[^,@]*@)*/g;
+
 export function asksForTls(server: string): boolean {
   return server.startsWith('tls://') || server.startsWith('wss://');
 }

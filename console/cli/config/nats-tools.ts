@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { userInfoPattern } from '../../../messaging/nats/security.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
 import { userFolder } from '../../user-folders.js';
 import { connectionSettings as own } from './common.js';
@@ -63,11 +64,9 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
 
 type Entry = readonly [string, Given];
 
-const userInfo = /(?<=^|,|\/\/)([^,/]*)@/g;
-
 /** The NATS tools read `nats://USER:PASSWORD@host` and `nats://TOKEN@host`. */
 function credentialsInAddress([, { raw, source }]: Entry): readonly Entry[] {
-  const [, info = ''] = [...String(raw).matchAll(userInfo)][0] ?? [];
+  const info = String(raw).match(userInfoPattern)?.[0].slice(0, -1) ?? '';
   const [first, ...rest] = info.split(':').map((part) => percentDecoded(part));
   return rest.length === 0
     ? entryOf({ setting: own.token }, first, source)
@@ -75,7 +74,7 @@ function credentialsInAddress([, { raw, source }]: Entry): readonly Entry[] {
 }
 
 function withoutCredentials([name, { raw, source }]: Entry): Entry {
-  return [name, { raw: typeof raw === 'string' ? raw.replaceAll(userInfo, '') : raw, source }];
+  return [name, { raw: typeof raw === 'string' ? raw.replaceAll(userInfoPattern, '') : raw, source }];
 }
 
 function entryOf({ setting }: Pick<Equivalent, 'setting'>, raw: unknown, source: string): readonly Entry[] {

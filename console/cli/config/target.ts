@@ -8,6 +8,7 @@ import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type Context, contextKeys, withContext } from './contexts.js';
 import type { ConfigFile } from './file.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
+import type { Setting } from './setting.js';
 
 export interface Target {
   readonly cluster: string;
@@ -33,13 +34,18 @@ export function targetOf(sources: Sources): Target {
   return { cluster, servers: nats, from, context, namedFile, flags: connectionFlagsIn(sources) };
 }
 
-function connectionFlagsIn({ flags }: Sources): string {
-  return [configSetting, ...Object.values(clientSettings)]
-    .flatMap(({ flag }) =>
-      flag === undefined || flag === clientSettings.timeoutMs.flag
-        ? []
-        : [flags[flag] ?? []].flat().map((value) => ` --${flag}${valueText(value)}`),
-    )
+/** A variable may have been set for this one command, so those that choose the cluster become flags. */
+function connectionFlagsIn({ flags, env }: Sources): string {
+  const choosing: readonly Setting<unknown>[] = [configSetting, clientSettings.context, named.nats, named.cluster];
+  const settings = [configSetting, ...Object.values(clientSettings)].filter(
+    (each) => each !== clientSettings.timeoutMs,
+  );
+  return settings
+    .flatMap((setting) => {
+      const variable = choosing.includes(setting) ? env[setting.env ?? '']?.trim() || undefined : undefined;
+      const given = flags[setting.flag ?? ''] ?? variable ?? [];
+      return [given].flat().map((value) => ` --${setting.flag}${valueText(value)}`);
+    })
     .join('');
 }
 

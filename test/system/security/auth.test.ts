@@ -435,7 +435,7 @@ test('a controller that runs with --insecure says so in its status, in the first
   const where = ['--nats', nats.url, '--cluster', 'open'];
   const controller = await startQuorate([
     ...['node', '--id', 'n1', '--data-dir', temporaryDirectory('n1'), '--bootstrap', '--insecure', ...where],
-    ...['--advertise', `nats://bob:hunter2@${elsewhere}`],
+    ...['--advertise', `nats://bob:hunter,2@${elsewhere}`],
   ]);
   const status = await eventually(
     async () => {

@@ -50,6 +50,7 @@ test('the settings of the NATS tools come last, and their credentials go only to
   t.is(resolved(variables), 'tls://url:1 /env.creds');
   t.is(resolved({ NATS_URL: 'tls://url:1' }), 'tls://url:1');
   t.is(resolved({ NATS_URL: 'tls://bob:a%40:b@c:1,tls://bob:x@d:1' }), 'tls://c:1,tls://d:1 bob a@:b');
+  t.is(resolved({ NATS_URL: 'tls://a:1,tls://bob:p/a,s@s@c:1' }), 'tls://a:1,tls://c:1 bob p/a,s@s');
   t.is(resolved({ ...variables, NATS_URL: 'tls://bob:x@c:1' }), 'tls://c:1 /env.creds');
   t.is(resolved({ NATS_CONTEXT: 'home', KEYS: '/keys' }), 'tls://home:1 /keys/admin.creds');
   t.is(resolved(variables, { user: 'alice' }), 'tls://url:1 alice');

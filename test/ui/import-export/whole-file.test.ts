@@ -143,7 +143,8 @@ test.serial('the printed undo names the cluster as the command did, and works as
   writeFileSync(config, `nats: ${cluster.natsUrl}\n`);
   writeFileSync(file, 'kind: service\nname: taken-back\n');
   const flags = ['--config', config, '--cluster', cluster.name];
-  const { stdout } = await callQuorate(['apply', '-f', file, '--yes', '--timeout', '30s', ...flags]);
+  const apply = ['apply', '-f', file, '--yes', '--timeout', '30s', '--config', config];
+  const { stdout } = await callQuorate(apply, { env: { QUORATE_CLUSTER: cluster.name } });
   const [, position = '', printed] = /Take it back with: quorate model undo (\S+)(.*)/.exec(stdout) ?? [];
   t.is(printed, ` --config '${config}' --cluster ${cluster.name}`);
   const undone = await callQuorate(['model', 'undo', position, '--yes', ...flags]);

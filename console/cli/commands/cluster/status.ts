@@ -90,7 +90,7 @@ function shown(
   const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,
     change: undefined,
-    remedy: remedyOf(reason),
+    remedy: remedyOf(context, reason),
   }));
   const health = { ...judged, brief: undefined, reasons };
   const view = { facts, health, rows };
@@ -115,10 +115,10 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
 }
 
 /** The command that matches the key which the console offers for this reason. */
-function remedyOf({ code, remedy, operation, resumable }: Reason): string {
-  if (code === 'operation-running') return `${remedy}  quorate operations watch ${operation}`;
+function remedyOf(context: CommandContext, { code, remedy, operation, resumable }: Reason): string {
+  if (code === 'operation-running') return `${remedy}  ${followUp(context, `operations watch ${operation}`)}`;
   if (code === 'operation-failed')
-    return `${remedy}  quorate operations ${resumable === true ? 'resume' : 'show'} ${operation}`;
+    return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'} ${operation}`)}`;
   return remedy;
 }
 

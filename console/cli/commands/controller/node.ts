@@ -1,7 +1,9 @@
 /** `quorate node`: runs a controller. */
 import { join, resolve } from 'node:path';
+import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { userInfoPattern } from '../../../../messaging/nats/security.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import {
   connectionSettings,
@@ -16,6 +18,11 @@ import { anyText, durationMs, httpAddress, integer, list, onOff, path, text } fr
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 import { aborted, runDaemon } from '../signals.js';
+
+function withoutUserInfo(given: unknown): unknown {
+  if (Array.isArray(given)) return given.map(withoutUserInfo);
+  return typeof given === 'string' ? given.replaceAll(userInfoPattern, '') : given;
+}
 
 export const nodeCommand = defineCommand({
   path: ['node'],
@@ -94,7 +101,7 @@ export const nodeCommand = defineCommand({
       describe: 'NATS servers through which routers reach this controller',
       defaultText: '--nats',
       // Routers ignore credentials in an address, and everybody may read these addresses.
-      schema: list(anyText.transform((url) => url.replace(/^(\w+:\/\/)?.*@/, '$1'))).optional(),
+      schema: z.preprocess(withoutUserInfo, list(anyText).optional()),
     }),
     routerSigningKeyFile: setting({
       flag: 'router-signing-key-file',

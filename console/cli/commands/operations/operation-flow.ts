@@ -162,7 +162,7 @@ export async function followOperation(
       } catch (error) {
         if (!isRetryable(error)) throw error;
         // The request was repeated for the whole timeout. Go on only if progress was published meanwhile.
-        if (heardAt === askedAt) throw lostSight(toQuorateError(error), first.id);
+        if (heardAt === askedAt) throw lostSight(context, toQuorateError(error), first.id);
       }
     }
   } finally {
@@ -176,11 +176,11 @@ export async function followOperation(
   return await finish(context, client, latest, goal);
 }
 
-function lostSight({ code, message }: QuorateError, id: string): QuorateError {
+function lostSight(context: CommandContext, { code, message }: QuorateError, id: string): QuorateError {
   return QuorateError.fromWire({
     code,
     message: `the outcome of the operation ${id} is not known: ${message}`,
-    remedy: `It continues as soon as the cluster has a leader. Check \`quorate status\`, then \`quorate operations watch ${id}\`.`,
+    remedy: `It continues as soon as the cluster has a leader. Check \`quorate status\`, then \`${followUp(context, `operations watch ${id}`)}\`.`,
     details: { operation: id, mayBeDone: true },
   });
 }
