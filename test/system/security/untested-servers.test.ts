@@ -86,6 +86,37 @@ test('behind a load balancer, a test counts only for the server that has refused
   );
 });
 
+test('a leaf node leaves a server that hangs', async (t) => {
+  t.timeout(120_000);
+  const { auth, store, running } = await start(2);
+  const folder = path.join(store.directory, 'leaves', 'site1');
+  const where = [
+    '--host',
+    '127.0.0.9',
+    '--port',
+    `${await reservePort()}`,
+    '--nats-folder',
+    folder,
+    '--state-folder',
+    folder,
+  ];
+  await auth('leaf', 'site1', ...where, '--routers', 'edge-1');
+  const leaf = await startFromFolder(folder);
+  const hubs = () =>
+    [...leaf.logs().matchAll(/(127\.0\.0\.\d):.*Leafnode connection created.*quorate-demo/g)].map(([, hub]) => hub);
+  const first = await eventually(() => hubs()[0], { what: 'the link', timeoutMs: 60_000, show: leaf.logs });
+  const pid = running.get(first)?.pid ?? Number.NaN;
+  process.kill(pid, 'SIGSTOP');
+  t.teardown(() => void process.kill(pid, 'SIGCONT'));
+  await t.notThrowsAsync(
+    eventually(() => hubs().some((hub) => hub !== first), {
+      what: 'a link to the other',
+      timeoutMs: 90_000,
+      show: leaf.logs,
+    }),
+  );
+});
+
 test('a leaf node is tested at its own address, and no other server stands in for it', async (t) => {
   t.timeout(120_000);
   const { auth, store } = await start(1);
