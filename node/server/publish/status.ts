@@ -1,6 +1,7 @@
 /** The status of this controller, built from its parts, and published on change and once a second. */
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { lacksOf } from '../../../messaging/nats/security.js';
+import { addressOf } from '../../../messaging/nats/server-order.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { protocolVersion, supportedVersions } from '../../../messaging/protocol.js';
 import type {
@@ -107,7 +108,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
       entities: { ...storage.model.countsByKind() },
     },
     ...(sources.nats !== undefined && {
-      nats: { server: sources.nats.server_id, servers: Math.max(1, sources.nats.connect_urls?.length ?? 0) },
+      nats: { server: sources.nats.server_id, servers: serverCountOf(sources.nats, config.nats.servers) },
     }),
     backup: sources.backup,
     insecure: lacksOf([...config.nats.servers, ...config.advertise], config.nats),
@@ -116,6 +117,14 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     alarms: [...sources.alarms],
     ignoredSettings: [...sources.ignoredSettings],
   };
+}
+
+/** A server does not always list the others of its cluster, so the configured ones count too. */
+function serverCountOf(
+  { cluster, connect_urls = [] }: NonNullable<NatsConnection['info']>,
+  configured: readonly string[],
+): number {
+  return Math.max(1, connect_urls.length, cluster === undefined ? 0 : new Set(configured.map(addressOf)).size);
 }
 
 function refusalOf(

@@ -59,6 +59,12 @@ test('a rotation has a record, which names the machine and what was verified', a
   await t.throwsAsync(forged, { code: 'not-found', message: /alice has started no operation/ });
 });
 
+test('each controller knows that NATS has three servers', async (t) => {
+  t.timeout(180_000);
+  const statuses = await (await ready()).client.collectStatus(2_000);
+  t.deepEqual(new Set(statuses.map(({ nats }) => nats?.servers)), new Set([3]));
+});
+
 test('no key is taken while another operation runs, unless the operator insists', async (t) => {
   t.timeout(180_000);
   const { auth, client, store } = await ready();
