@@ -92,6 +92,20 @@ export function stayingHosts({ hosts }: HostsPlan): readonly PlannedHost[] {
   return hosts.filter(({ id }) => !hosts.some(({ replaces }) => replaces === id));
 }
 
+/** Whether the host is to replace one that the plan still has. */
+export function isReplacing({ hosts }: HostsPlan, { replaces }: PlannedHost): boolean {
+  return hosts.some(({ id }) => id === replaces);
+}
+
+function unfinishedReplacement({ id, address, replaces }: PlannedHost): FolderError {
+  return new FolderError(
+    'already-exists',
+    `${id} on ${address} replaces ${replaces} already`,
+    ({ dir }) =>
+      `To finish that: \`quorate deploy add ${address} --replaces ${replaces}${dir}\`. To give that host up: \`quorate deploy remove ${id}${dir}\`.`,
+  );
+}
+
 /** @throws QuorateError `not-found` */
 export function plannedHost(plan: HostsPlan, id: string): PlannedHost {
   const host = plan.hosts.find((each) => each.id === id);
@@ -119,18 +133,15 @@ export function withHost(
   const there = stayingHosts(plan).find((each) => each.address === address && each.id !== replaces);
   if (there !== undefined) {
     if (!there.founder && there.replaces === replaces && (id ?? there.id) === there.id) return { plan, host: there };
+    if (isReplacing(plan, there)) throw unfinishedReplacement(there);
     throw new QuorateError('already-exists', `${address} is the host of ${there.id} already`, {
       remedy: `If that machine was reinstalled, give --replaces ${there.id}.`,
     });
   }
   const rival = plan.hosts.find((each) => replaces !== undefined && each.replaces === replaces);
-  if (rival !== undefined)
-    throw new FolderError(
-      'already-exists',
-      `${rival.id} on ${rival.address} replaces ${replaces} already`,
-      ({ dir }) => `To give that host up: \`quorate deploy remove ${rival.id}${dir}\`.`,
-    );
-  if (replaces !== undefined) plannedHost(plan, replaces);
+  if (rival !== undefined) throw unfinishedReplacement(rival);
+  const replaced = replaces === undefined ? undefined : plannedHost(plan, replaces);
+  if (replaced !== undefined && isReplacing(plan, replaced)) throw unfinishedReplacement(replaced);
   const names = [...identities, ...revoked].filter(({ role }) => role !== 'router').map(({ name }) => name);
   const used = new Set([...names, ...plan.retired, ...plan.hosts.map((each) => each.id)]);
   if (id !== undefined && used.has(id))

@@ -1,5 +1,5 @@
 /** The parts of `quorate deploy` that need neither root nor a host. */
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { commands } from '../../../console/cli/commands/index.js';
@@ -51,6 +51,21 @@ test.serial('a plan has a private bundle for each host, with its own server firs
   t.regex(second.stderr, /1 controller survives no failure/);
 });
 
+test.serial('a replacement that is not finished, and a folder that was moved, are named', async (t) => {
+  const { run, folder } = operator();
+  await run(three);
+  await run('deploy add 10.0.0.4 --no-wait --replaces ctrl3');
+  for (const other of ['10.0.0.4', '10.0.0.5 --replaces ctrl4'])
+    t.regex((await run(`deploy add ${other} --no-wait`)).stderr, /To finish that: .*10\.0\.0\.4 --replaces ctrl3/);
+  t.regex((await run('deploy plan')).stderr, /ctrl3 gets no new bundle/);
+
+  renameSync(folder, `${folder}-moved`);
+  t.regex((await run(`deploy plan --dir ${folder}-moved`)).stderr, /If the folder was moved/);
+  await run('context remove production');
+  t.notRegex((await run(`deploy plan --dir ${folder}-moved`)).stderr, /If the folder was moved/);
+  t.regex((await run('context list')).stdout, /auth-moved/);
+});
+
 test.serial('a plan that cannot work is refused, and writes nothing', async (t) => {
   const { run, folder } = operator();
   for (const [flags, expected] of [
@@ -66,6 +81,7 @@ test.serial('a plan that cannot work is refused, and writes nothing', async (t) 
     ['--cluster c --hosts a --replicas 3', /--replicas is for Kubernetes/],
     ['--cluster c --hosts a --kubernetes', /either for hosts or/],
     ['--cluster c --kubernetes', /--image is missing/],
+    ['--cluster c --kubernetes --image i --external-hosts 0.0.0.0', /cannot reach a host at 0/],
     ['--cluster c --kubernetes --image i --kube-namespace Big', /--kube-namespace: /],
   ] as const) {
     const { code, stderr } = await run(`deploy plan ${flags}`);

@@ -262,7 +262,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   restore: {
     ...planned,
     withFlag: { from: local.restoreFromSchema, 'dry-run': operationPlanSchema },
-    note: 'With `--from`, it prints `{ directory, node, cluster, start, file, entities, clusterId, position, restored }`.',
+    note: 'With `--from`, it prints `{ directory, node, cluster, start, missing, file, entities, clusterId, position, restored }`.',
   },
   operations: { schema: operationsSchema, source: 'operationsSchema', note: watched },
   'operations list': { schema: operationsSchema, source: 'operationsSchema', note: watched },

@@ -167,11 +167,16 @@ export const authInitCommand = defineFolderCommand({
     }
     const [controller, operator] = [given.controllers[0] ?? '', given.operators[0] ?? ''];
     const flagsOf = (role: ManagedRole, name: string): string => connectionFlags(access, { role, name });
+    const { natsFolder } = given;
+    const toStart = natsFolder === undefined ? configuration : `${natsFolder}/${fileNames.server}`;
     const hasHostFolders = isOperatorMode(deployment) && deployment.hosts.length > 1;
     out.print(
       [
         done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
-        `  the NATS server   nats-server -c ${shellWord(configuration)}`,
+        `  the NATS server   nats-server -c ${shellWord(toStart)}`,
+        ...(toStart === configuration
+          ? []
+          : [`                    first copy the files of ${folder} into ${natsFolder} on its host`]),
         ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
         `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}`,
         `  an operator       quorate console ${flagsOf('operator', operator)}`,

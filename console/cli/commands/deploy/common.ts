@@ -1,8 +1,10 @@
 /** What the commands of `quorate deploy` share on the operator's machine: the context, and the commands that they print. */
+import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { folderFlags } from '../../../auth/folder-flags.js';
 import { isUnicast } from '../../../auth/host.js';
 import type { AuthStore } from '../../../auth/store.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
@@ -27,11 +29,20 @@ export function refuseForeignContext({ env }: Environment, store: AuthStore, clu
  * Adds the context of the deployment, or gives it the current servers. Returns the flag that selects it, or nothing if it is in
  * use.
  */
-export function keepContext({ env }: Environment, store: AuthStore, servers: readonly string[]): string {
+export function keepContext(
+  { env, out }: Pick<CommandContext, 'env' | 'out'>,
+  store: AuthStore,
+  servers: readonly string[],
+): string {
   const { cluster } = store.read();
   const path = contextsPath(env);
   const fresh = { cluster, credsFile: store.credsFile(admin), 'tls.caFile': store.authorityFile, as: admin.name };
   const known = readContexts(path).byName[cluster] ?? fresh;
+  const caFile = known['tls.caFile'];
+  if (typeof caFile === 'string' && !existsSync(caFile))
+    out.warn(
+      `the context ${cluster} names ${caFile}, which does not exist. If the folder was moved: \`quorate context remove ${cluster}\`, and \`quorate deploy plan${folderFlags(store).dir}\``,
+    );
   const current = storeContext(path, cluster, isOfStore(known, store) ? { ...known, nats: servers } : known);
   return current === cluster ? '' : ` --context ${cluster}`;
 }

@@ -278,6 +278,8 @@ export const deployRemoveCommand = defineFolderCommand({
     if (isMember) code = await runWorkflow(context, given, { workflow: 'remove', node: id });
     else if (!given.dryRun) await confirm(out, { word: id, purpose, yes: given.yes, signal });
     else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
+    if (isMember && given.dryRun && !out.json)
+      out.print(`Afterwards it would revoke the key of ${id}, which cannot be undone.`);
     if (code === 0 && !given.dryRun) code = await retire(context, given, store, id);
     if (out.json) out.printJson({ id, address, removed: code === 0 && !given.dryRun });
     return code;

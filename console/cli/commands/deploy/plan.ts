@@ -12,6 +12,7 @@ import type { AuthStore } from '../../../auth/store.js';
 import {
   firstPlan,
   type HostsPlan,
+  isReplacing,
   type KubernetesPlan,
   type Plan,
   readPlan,
@@ -147,7 +148,9 @@ function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
   const sizeOf = (each: Plan): number => (each.platform === 'systemd' ? stayingHosts(each).length : each.replicas);
   const [before, size] = [sizeOf(stored ?? plan), sizeOf(plan)];
   const leaving = Array.from({ length: Math.max(0, before - size) }, (_, index) => `quorate-${before - 1 - index}`);
+  const replacing = plan.platform === 'systemd' ? plan.hosts.filter((host) => isReplacing(plan, host)) : [];
   return [
+    ...replacing.map(({ id, replaces }) => `${replaces} gets no new bundle, because ${id} is to replace it`),
     ...(size < 3 ? [`a cluster of ${plural(size, 'controller')} survives no failure; three survive one`] : []),
     ...(size > 3 && size % 2 === 0 ? [`${size} controllers survive no more failures than ${size - 1}`] : []),
     ...leaving.map((id) => `before you apply it, run \`quorate members remove ${id}\`: a deleted pod keeps its vote`),
@@ -212,6 +215,7 @@ function kubernetesPlanOf(stored: KubernetesPlan | null, given: Given): Kubernet
       '--image is missing',
       'Build deploy/container/Containerfile, push it to your registry, and name it.',
     );
+  for (const host of given.externalHosts ?? []) refuseUnreachable([host]);
   if (stored !== null && (given.namespace ?? stored.namespace) !== stored.namespace)
     throw new QuorateError('already-exists', `the cluster is planned for the namespace ${stored.namespace}`, {
       remedy: 'Its volumes cannot move to another one. For a second cluster, choose another folder with --dir.',
