@@ -22,6 +22,8 @@ export class Fleet {
   readonly spares: readonly Machine[];
   /** Machines with the data directories of removed members. */
   readonly retired: Machine[] = [];
+  /** Ids of the members that have run with a clock in the future. */
+  readonly wereAhead = new Set<string>();
   readonly routers: readonly SimulatedRouter[];
   readonly clients: Clients;
   readonly #seen: Readonly<Record<Change, Set<string>>> = { cluster: new Set(), timeline: new Set() };

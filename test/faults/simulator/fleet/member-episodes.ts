@@ -67,7 +67,8 @@ export const diskRolledBack: Episode = async (fleet) => {
   await fleet.wait(32, 35);
   holder.start();
   await fleet.wait(15, 20);
-  if (!hasRestarted && !rolledBack.hasAlarm('voted-after-loss'))
+  // After a clock that was ahead, both starts from that disk get the same incarnation: docs/raft.md lists this case.
+  if (!hasRestarted && !fleet.wereAhead.has(rolledBack.id) && !rolledBack.hasAlarm('voted-after-loss'))
     site.violate('status silent', `no alarm says that ${rolledBack.id} voted after its disk was rolled back`);
   const differs = Array.from(clients.acknowledged.keys()).some((id) => holder.model?.get('service', id) === undefined);
   if (differs && !fleet.isAlarmed('model-differs'))
@@ -150,6 +151,7 @@ export const wrongClock: Episode = async (fleet) => {
   await machine.kill();
   machine.copy();
   machine.clockOffsetMs = random.pick([-365, 1, 365]) * dayMs;
+  if (machine.clockOffsetMs > 0) fleet.wereAhead.add(machine.id);
   await fleet.settle();
   await nextBackup(fleet, machine);
   await machine.kill();
