@@ -25,7 +25,8 @@ const acceptedMaxMs = 30_000;
 const acceptedPollMs = 100;
 
 /**
- * Can be repeated with the same token and folder: an existing key is used again unless it was revoked, and nothing is sent if NATS already accepts it.
+ * Can be repeated with the same token and folder: an existing key is used again unless it was revoked, and nothing is sent if
+ * NATS already accepts it.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {

@@ -17,10 +17,19 @@ import { eventually } from '../../support/wait.js';
 
 export const ids = ['ctrl1', 'ctrl2', 'ctrl3'];
 
+/** After a rotation, a leader transfers its leadership to return to its own NATS server. Checks refuse a workflow in that moment. */
+function callBetweenTransfers(args: readonly string[]) {
+  const attempt = async () => {
+    const result = await callQuorate(args);
+    return /leadership is being transferred to/.test(result.stdout + result.stderr) ? undefined : result;
+  };
+  return eventually(attempt, { what: 'the end of a leadership transfer', timeoutMs: 180_000 });
+}
+
 async function startWorld() {
   const servers = await startOperatorServers('demo', 3, process.env['QUORATE_TEST_NATS_SERVER']);
   const { store, urls } = servers;
-  const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const auth = (...args: readonly string[]) => callBetweenTransfers(['auth', ...args, '--dir', store.directory]);
   const common = ['--nats', urls.join(','), '--cluster', 'demo', '--tls-ca', store.authorityFile];
   await auth('add', 'operator', 'alice', '--access', 'admin');
   const credsOf = (id: string): string => path.join(hostsFolder, id, 'controller.creds');
@@ -42,7 +51,7 @@ async function startWorld() {
   );
   const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
   const alice = (...args: readonly string[]) =>
-    callQuorate([...args, ...common, '--as', 'alice', '--creds-file', aliceFile]);
+    callBetweenTransfers([...args, ...common, '--as', 'alice', '--creds-file', aliceFile]);
   const connect = (credsFile: string, at = urls, inbox?: string) =>
     openConnection({ servers: at, name: 'test', credsFile, tls: { caFile: store.authorityFile }, inbox });
   const connection = await connect(aliceFile, urls.slice(0, 1), subjectsOf('demo').inbox('operator', 'alice'));

@@ -14,7 +14,14 @@ const test = hasLoopbackHosts ? ava : ava.skip;
 async function start(count: number) {
   const servers = await startOperatorServers('demo', count);
   const auth = (...args: readonly string[]) => callQuorate(['auth', ...args, '--dir', servers.store.directory]);
-  return { ...servers, auth };
+  /** Returns the folder of the leaf node site1. */
+  const addLeaf = async (): Promise<string> => {
+    const folder = path.join(servers.store.directory, 'leaves', 'site1');
+    const address = ['--host', '127.0.0.9', '--port', `${await reservePort()}`];
+    await auth('leaf', 'site1', ...address, '--nats-folder', folder, '--state-folder', folder, '--routers', 'edge-1');
+    return folder;
+  };
+  return { ...servers, auth, addLeaf };
 }
 
 const statesIn = (json: string) => (JSON.parse(json) as Applied).servers.map(({ state }) => state).join(' ');
@@ -88,19 +95,8 @@ test('behind a load balancer, a test counts only for the server that has refused
 
 test('a leaf node leaves a server that hangs', async (t) => {
   t.timeout(120_000);
-  const { auth, store, running } = await start(2);
-  const folder = path.join(store.directory, 'leaves', 'site1');
-  const where = [
-    '--host',
-    '127.0.0.9',
-    '--port',
-    `${await reservePort()}`,
-    '--nats-folder',
-    folder,
-    '--state-folder',
-    folder,
-  ];
-  await auth('leaf', 'site1', ...where, '--routers', 'edge-1');
+  const { addLeaf, running } = await start(2);
+  const folder = await addLeaf();
   const leaf = await startFromFolder(folder);
   const hubs = () =>
     [...leaf.logs().matchAll(/(127\.0\.0\.\d):.*Leafnode connection created.*quorate-demo/g)].map(([, hub]) => hub);
@@ -119,19 +115,8 @@ test('a leaf node leaves a server that hangs', async (t) => {
 
 test('a leaf node is tested at its own address, and no other server stands in for it', async (t) => {
   t.timeout(120_000);
-  const { auth, store } = await start(1);
-  const folder = path.join(store.directory, 'leaves', 'site1');
-  const where = [
-    '--host',
-    '127.0.0.9',
-    '--port',
-    `${await reservePort()}`,
-    '--nats-folder',
-    folder,
-    '--state-folder',
-    folder,
-  ];
-  await auth('leaf', 'site1', ...where, '--routers', 'edge-1');
+  const { addLeaf, auth, store } = await start(1);
+  const folder = await addLeaf();
   const push = async (...flags: readonly string[]): Promise<Applied> =>
     JSON.parse((await auth('push', '--json', ...flags)).stdout);
   const leafIn = ({ seen, servers }: Applied) => [seen, servers.at(-1)?.state];
