@@ -95,19 +95,25 @@ test('behind a load balancer, a test counts only for the server that has refused
 
 test('a leaf node leaves a server that hangs', async (t) => {
   t.timeout(120_000);
-  const { addLeaf, running } = await start(2);
+  const { addLeaf, auth, running } = await start(2);
   const folder = await addLeaf();
   const leaf = await startFromFolder(folder);
   const hubs = () =>
     [...leaf.logs().matchAll(/(127\.0\.0\.\d):.*Leafnode connection created.*quorate-demo/g)].map(([, hub]) => hub);
-  const first = await eventually(() => hubs()[0], { what: 'the link', timeoutMs: 60_000, show: leaf.logs });
+  // A link that is still being set up has a timeout of its own.
+  await eventually(async () => JSON.parse((await auth('push', '--json')).stdout).seen, {
+    what: 'the link',
+    timeoutMs: 60_000,
+    show: leaf.logs,
+  });
+  const first = hubs().at(-1) ?? '';
   const pid = running.get(first)?.pid ?? Number.NaN;
   process.kill(pid, 'SIGSTOP');
   t.teardown(() => void process.kill(pid, 'SIGCONT'));
   await t.notThrowsAsync(
-    eventually(() => hubs().some((hub) => hub !== first), {
+    eventually(() => hubs().at(-1) !== first, {
       what: 'a link to the other',
-      timeoutMs: 90_000,
+      timeoutMs: 60_000,
       show: leaf.logs,
     }),
   );
