@@ -9,6 +9,7 @@ import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const patienceMs = 60_000;
+const ids = ['n1', 'n2', 'n3'];
 const cluster = await startCluster();
 test.after.always(() => cluster.end());
 
@@ -55,19 +56,38 @@ test.serial('a member whose clock was once years ahead comes back on an empty di
   t.deepEqual(alarmed('voted-after-loss'), []);
 });
 
-test.serial('a vote from a disk that was rolled back raises an alarm that only an operator ends', async (t) => {
-  t.timeout(5 * patienceMs);
+const raftOf = async (node: string) => (await cluster.api.request('status.get', {}, { node })).raft;
+
+/**
+ * n1 and n2 commit a write. Then n2 goes back, and commits others with n3. Returns whether both sides used the same term.
+ * After a further election, n1 would refuse the others' entries, and only `quorate recover` could bring the cluster back.
+ */
+async function diverge(): Promise<boolean> {
   const { dataDirectory } = cluster.node('n2');
-  await Promise.all(['n2', 'n3'].map((id) => cluster.stop(id)));
   cpSync(dataDirectory, `${dataDirectory}-older`, { recursive: true });
-  await cluster.restart('n2');
-  await cluster.leader();
+  await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
   await create('lost');
+  const lost = await raftOf(await cluster.leader());
   await Promise.all(['n1', 'n2'].map((id) => cluster.stop(id)));
   rollBack(dataDirectory, `${dataDirectory}-older`);
   await Promise.all(['n2', 'n3'].map((id) => cluster.restart(id)));
-  await cluster.leader();
-  await create('instead');
+  for (const name of ['instead', 'and', 'more']) await create(name);
+  const instead = await raftOf(await cluster.leader());
+  return lost?.term === instead?.term && (lost?.lastIndex ?? 0) <= (instead?.commit ?? 0);
+}
+
+test.serial('a vote from a disk that was rolled back raises an alarm that only an operator ends', async (t) => {
+  t.timeout(5 * patienceMs);
+  await cluster.agrees();
+  const directories = ids.map((id) => cluster.node(id).dataDirectory);
+  const stopAll = () => Promise.all(ids.map((id) => cluster.stop(id)));
+  await stopAll();
+  for (;;) {
+    for (const each of directories) cpSync(each, `${each}-first`, { recursive: true });
+    if (await diverge()) break;
+    await stopAll();
+    for (const each of directories) rollBack(each, `${each}-first`);
+  }
   await cluster.restart('n1');
   await cluster.waitUntil(() => alarmed('voted-after-loss').includes('n2'), 'the alarm', patienceMs);
   await cluster.waitUntil(() => alarmed('past-lost').length === 0, 'n2 to vote again', patienceMs);
