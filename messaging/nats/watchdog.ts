@@ -15,6 +15,8 @@ const patienceFactor = 4;
 const remembered = 0.95;
 /** Waits consist of pauses of this length, so that time during which this process was suspended hardly counts. */
 const turnMs = 100;
+/** If this many messages arrive in one pause, the answer is probably queued behind a flood, and the wait is extended. */
+const floodMessagesMin = 100;
 
 /** Runs until the connection is closed. `everyMs`: pause between two round trips. `wishedMs`: the caller's patience. */
 export async function watchOver(
@@ -43,9 +45,14 @@ export async function watchOver(
 function roundTrip(connection: NatsConnection, patienceMs: () => number): Promise<number | null> {
   return new Promise((resolve) => {
     let waitedMs = 0;
+    let quietMs = 0;
+    let received = connection.stats().inMsgs;
     const waiting = setInterval(() => {
+      const { inMsgs } = connection.stats();
       waitedMs += turnMs;
-      if (waitedMs >= patienceMinMs && waitedMs >= patienceMs()) end(null);
+      quietMs = inMsgs - received >= floodMessagesMin ? 0 : quietMs + turnMs;
+      received = inMsgs;
+      if (waitedMs >= patienceMaxMs || (quietMs >= patienceMinMs && quietMs >= patienceMs())) end(null);
     }, turnMs).unref();
     const end = (tookMs: number | null): void => {
       clearInterval(waiting);

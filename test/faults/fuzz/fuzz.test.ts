@@ -145,7 +145,7 @@ test.serial(
     t.true(taken > 0 && taken <= requestsPerSecond * (seconds + 1), `${taken} were carried out in ${seconds} s`);
     await attacker.close();
     await cluster.settles(120_000);
-    t.is(await cluster.leader(), leader);
+    t.is(await cluster.leader(), leader, cluster.node(leader).logs().slice(-4_000));
     t.is(termOf(), term, 'no election');
   },
 );
