@@ -1,0 +1,33 @@
+/** The watchdog tells an answer that waits behind a flood from one that will never come. */
+import test from 'ava';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { watchOver } from '../../../messaging/nats/watchdog.js';
+import { eventually } from '../../support/wait.js';
+
+/** The answer comes after 20 looks at the statistics, which is twice the watchdog's patience. */
+function outcomeWith(messagesPerLook: number): Promise<string> {
+  const answer = Promise.withResolvers<number>();
+  let outcome = '';
+  let looks = 0;
+  const connection = {
+    isClosed: () => outcome !== '',
+    rtt: () => answer.promise,
+    reconnect: async () => {
+      outcome ||= 'replaced';
+    },
+    stats: () => {
+      looks += 1;
+      if (looks === 20) {
+        outcome ||= 'kept';
+        answer.resolve(0);
+      }
+      return { inMsgs: looks * messagesPerLook };
+    },
+  };
+  void watchOver(connection as unknown as NatsConnection, 1_000);
+  return eventually(() => outcome, { what: 'the verdict' });
+}
+
+test('a connection is kept while a flood delays its answer, but not because of heartbeats', async (t) => {
+  t.deepEqual(await Promise.all([500, 5, 0].map(outcomeWith)), ['kept', 'replaced', 'replaced']);
+});
