@@ -13,6 +13,8 @@ export class Progress {
   state: ProgressState = 'probe';
   /** The highest entry that is durable on the member and known to match the leader's log. */
   match: Index = 0;
+  /** The incarnation of the member that acknowledged `match`, if incarnations are counted. */
+  matchIncarnation: number | undefined;
   /** The next entry to send. */
   next: Index;
   learner: boolean;
@@ -20,7 +22,7 @@ export class Progress {
   recentlyActive = false;
   silentTicks = 0;
   everHeard = false;
-  /** In `probe`: an append is under way. Any answer clears it, even one to a heartbeat, so that a lost append is repeated. */
+  /** In `probe`: an append is under way. The answer to a heartbeat also clears it, so that a lost append is repeated. */
   probeSent = false;
   /** In `snapshot`: the index of the offered snapshot, and the ticks since the last offer. */
   pendingSnapshot: Index = 0;
@@ -92,13 +94,14 @@ export class Progress {
   }
 
   /** The member holds all entries up to `index`. Returns false if the leader knew that already. */
-  acknowledge(index: Index): boolean {
+  acknowledge(index: Index, incarnation?: number): boolean {
+    if (index <= this.match) return false;
+    this.match = index;
+    this.matchIncarnation = incarnation;
     this.probeSent = false;
-    const news = index > this.match;
-    if (news) this.match = index;
-    if (this.next <= this.match) this.next = this.match + 1;
-    this.inflights.freeUpTo(this.match);
-    return news;
+    this.next = Math.max(this.next, index + 1);
+    this.inflights.freeUpTo(index);
+    return true;
   }
 
   /**
@@ -119,6 +122,7 @@ export class Progress {
    */
   forget(next: Index): void {
     this.match = 0;
+    this.matchIncarnation = undefined;
     this.#enter('probe', next);
   }
 

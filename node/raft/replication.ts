@@ -132,25 +132,19 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
     // Section 5.3 of the paper: skip whole terms. The hint is the follower's last entry that is not later than our prevTerm.
     // Our last entry that is not later than the hint's term is the latest place where both logs can agree.
     const agreeAtMost = s.log.lastNotAfter(message.hintIndex, message.hintTerm);
-    if (message.index === 0) {
-      // If our log begins after the last place that both logs can share, this makes the leader offer a snapshot.
-      const isShared = (s.log.term(agreeAtMost) ?? 0) <= message.hintTerm;
-      const next = isShared ? agreeAtMost + 1 : agreeAtMost;
-      // A repeated answer may not cause another append, or each would cause one more for ever. The next heartbeat probes again.
-      const isOld = progress.state === 'probe' && next <= progress.next;
-      progress.forget(next);
-      progress.probeSent = isOld;
-    } else progress.reject(message.index, agreeAtMost);
+    if (message.index === 0) handleLostEntries(s, progress, message, agreeAtMost);
+    else progress.reject(message.index, agreeAtMost);
     return;
   }
   // A follower cannot hold more of this term's log than its leader, so the message is false.
   if (message.index > s.log.lastIndex) return;
-  const news = progress.acknowledge(message.index);
+  const news = progress.acknowledge(message.index, message.incarnation);
   if (news || progress.match === s.log.lastIndex) progress.stalledTicks = 0;
   if (progress.match >= s.log.commit) progress.isCatchingUp = false;
   switch (progress.state) {
     case 'probe':
-      progress.becomeReplicate();
+      // A late or repeated answer is not the answer to the probe. If it opened the window, each would cause many appends.
+      if (news || progress.match === s.log.lastIndex) progress.becomeReplicate();
       break;
     case 'snapshot':
       // The member holds enough to go on from the log, whether or not that came from the snapshot.
@@ -164,6 +158,21 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
   if (!news) return;
   advanceCommit(s);
   targetAdvanced(s, lead, message.from);
+}
+
+/** Handles a rejection with index 0, by which a member reports that it may lack entries that it has acknowledged. */
+function handleLostEntries(s: MemberState, progress: Progress, message: AppendReply, agreeAtMost: Index): void {
+  // If our log begins after the last place that both logs can share, this makes the leader offer a snapshot.
+  const isShared = (s.log.term(agreeAtMost) ?? 0) <= message.hintTerm;
+  const next = isShared ? agreeAtMost + 1 : agreeAtMost;
+  // A member loses entries only between two incarnations, so a report that contradicts its own incarnation was overtaken.
+  const holdsMatch = message.incarnation !== undefined && message.incarnation === progress.matchIncarnation;
+  if (holdsMatch && next <= progress.match) return;
+  // A repeated answer may not cause another append, or each would cause one more for ever. The next heartbeat probes again.
+  const isOld = progress.state === 'probe' && next <= progress.next;
+  if (holdsMatch) progress.becomeProbe(next);
+  else progress.forget(next);
+  progress.probeSent = isOld;
 }
 
 export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message: HeartbeatReply): void {
