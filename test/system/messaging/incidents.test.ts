@@ -185,6 +185,15 @@ test('a controller that was away for long is no part of what went wrong meanwhil
   );
 });
 
+test('the state of an operation comes from its field; only an event of 0.1.0, which has none, is read by its prefix', (t) => {
+  const count = (fields: Parameters<typeof said>[3]) =>
+    incidentsOf([said(0, 'c1', 'operation.finished', fields)]).length;
+  t.is(count({ operation: { id: 'op', state: 'failed' }, message: 'any wording' }), 1);
+  t.is(count({ operation: { id: 'op', state: 'done' }, message: 'failed: any wording' }), 0);
+  t.is(count({ message: 'failed: Remove c3' }), 1);
+  t.is(count({ message: 'done: Remove c3' }), 0);
+});
+
 test('an alarm ends with the process that raised it; a failed operation is over at once', (t) => {
   const found = incidentsOf([
     alarm(0, 'c1', 'past-lost', 'raised'),
