@@ -1,7 +1,7 @@
 /**
  * The connection to NATS of release 0.1.0, for programs that were written against it. It is a connection of version 2 of the
  * client library, whose statuses, errors, services and JetStream differ from those of its successor. Quorate itself never uses it,
- * so that library is loaded only when a program calls `connectNats`, or creates headers for such a connection.
+ * so that library is loaded only when a program calls `connectNats`.
  */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';

@@ -25,7 +25,7 @@ function fingerprint() {
   );
   const sources = sourceFolders
     .flatMap((folder) => filesBelow(path.join(root, folder)))
-    .filter((file) => /\.(tsx?|c?js)$/.test(file));
+    .filter((file) => /\.(tsx?|js)$/.test(file));
   for (const file of [...configuration, ...sources].sort((one, other) => (one < other ? -1 : 1))) {
     const { size, mtimeMs } = statSync(file);
     hash.update(`${path.relative(root, file)} ${size} ${mtimeMs}\n`);
