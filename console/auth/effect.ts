@@ -11,6 +11,9 @@ export interface ServerEffect {
   readonly state: 'applied' | 'outdated' | 'untested' | 'away';
 }
 
+/** A test of a server fails at least this often before the server counts as away. */
+export const awayAttemptsMin = 3;
+
 export interface Reload {
   /** Whether the change was handed to the servers. */
   readonly done: boolean;

@@ -10,16 +10,15 @@ import { readTextFile } from '../../messaging/text/text-file.js';
 import { commandLineOf } from '../cli/commands/demo/processes.js';
 import { type Access, commonOptions } from './access.js';
 import { type Deployment, withoutExpired } from './deployment.js';
-import type { Applied, Reload, ServerEffect } from './effect.js';
+import { type Applied, awayAttemptsMin, type Reload, type ServerEffect } from './effect.js';
 import { accountsConfiguration, fileNames } from './nats-config.js';
 import type { AuthStore } from './store.js';
 
 const commandMaxMs = 60_000;
 const effectMaxMs = 10_000;
 const effectPollMs = 50;
-/** A server may close a connection that arrives while it reloads, or let it hang. It counts as away only after both limits. */
+/** A server may close a connection that arrives while it reloads, or let it hang. It counts as away only after this time. */
 const awayAfterMs = 2_000;
-const awayAttemptsMin = 3;
 
 /** Whether a reload reaches every server without somebody's help. */
 export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {

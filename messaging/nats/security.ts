@@ -17,13 +17,19 @@ export function lacksOf(reached: readonly string[], credentials: Omit<Connection
   return [...(isAuthenticated ? [] : ['authentication' as const]), ...(isEncrypted ? [] : ['tls' as const])];
 }
 
+/** Matches `USER:PASSWORD@` or `TOKEN@` in each address of a list, also if the secret has a comma, a slash or an @ in it. */
+export const userInfoPattern = /(?<=^|,|:\/\/)(?:(?!:\/\/)[^@])*@(?:[^,@]*@)*/g;
+
+/** Removes the credentials from addresses as a setting gives them: one text or a list. Any other value is returned as it is. */
+export function withoutUserInfo(given: unknown): unknown {
+  if (Array.isArray(given)) return given.map(withoutUserInfo);
+  return typeof given === 'string' ? given.replaceAll(userInfoPattern, '') : given;
+}
+
 /**
  * The client library ignores the scheme `tls://` and would accept a server without TLS. One address with TLS therefore requires
  * it of all servers.
  */
-/** Matches `USER:PASSWORD@` or `TOKEN@` in each address of a list, also if the secret has a comma, a slash or an @ in it. */
-export const userInfoPattern = /(?<=^|,|:\/\/)(?:(?!:\/\/)[^@])*@(?:[^,@]*@)*/g;
-
 export function asksForTls(server: string): boolean {
   return server.startsWith('tls://') || server.startsWith('wss://');
 }

@@ -6,7 +6,7 @@ import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocatio
 import { addressOf } from '../../../messaging/nats/server-order.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
-import type { ServerEffect } from '../effect.js';
+import { awayAttemptsMin, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
 import { jwtsInUse, leafServerName, send } from './system.js';
 
@@ -19,7 +19,6 @@ export interface Pushed {
 
 const effectMaxMs = 3_000;
 const effectPollMs = 50;
-const awayAttemptsMin = 3;
 /** A controller waits for two connections to each server. */
 const controllerTrialMaxMs = 6_000;
 const controllerTrialApartMs = 250;

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { userInfoPattern } from '../../../messaging/nats/security.js';
+import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/security.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
 import { userFolder } from '../../user-folders.js';
 import { connectionSettings as own } from './common.js';
@@ -74,7 +74,7 @@ function credentialsInAddress([, { raw, source }]: Entry): readonly Entry[] {
 }
 
 function withoutCredentials([name, { raw, source }]: Entry): Entry {
-  return [name, { raw: typeof raw === 'string' ? raw.replaceAll(userInfoPattern, '') : raw, source }];
+  return [name, { raw: withoutUserInfo(raw), source }];
 }
 
 function entryOf({ setting }: Pick<Equivalent, 'setting'>, raw: unknown, source: string): readonly Entry[] {

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { userInfoPattern } from '../../../../messaging/nats/security.js';
+import { withoutUserInfo } from '../../../../messaging/nats/security.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import {
   connectionSettings,
@@ -18,11 +18,6 @@ import { anyText, durationMs, httpAddress, integer, list, onOff, path, text } fr
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 import { aborted, runDaemon } from '../signals.js';
-
-function withoutUserInfo(given: unknown): unknown {
-  if (Array.isArray(given)) return given.map(withoutUserInfo);
-  return typeof given === 'string' ? given.replaceAll(userInfoPattern, '') : given;
-}
 
 export const nodeCommand = defineCommand({
   path: ['node'],

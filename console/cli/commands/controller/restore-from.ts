@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
+import { isWebSocket } from '../../../../messaging/nats/websocket.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { countsInWords, formatBytes, listed } from '../../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../../presentation/start-command.js';
@@ -228,7 +229,7 @@ function startCommandOf(
     const isKey = name === 'credsFile' || name === 'nkeySeedFile';
     if (flag !== undefined && (given.isOwnKey || !isKey)) flags[flag] ??= given[name];
   }
-  const hasWebSockets = given.nats.some((server) => /^wss?:/.test(server));
+  const hasWebSockets = given.nats.some(isWebSocket);
   if (hasWebSockets || given.nats.join(',') === defaultServer) flags['nats'] = undefined;
   const keyFlag = given.credsFile === undefined ? '--nkey-seed-file' : '--creds-file';
   const missing = [
