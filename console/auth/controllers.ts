@@ -1,9 +1,11 @@
 /** Asks the controllers before `quorate auth` takes a key from one of them, and moves a controller to its new key. */
+
 import { existsSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import type { ApiParams, ApiResult } from '../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
 import { FolderError } from './folder-flags.js';
@@ -87,7 +89,7 @@ function notSwitched(id: string, failure: QuorateError): FolderError {
     'operation-failed',
     `${id} did not switch to its new key: ${failure.message}`,
     ({ dirAndNats }) =>
-      `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${id}${dirAndNats}\`.`,
+      `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${shellOperands(id, dirAndNats)}\`.`,
     failure,
   );
 }

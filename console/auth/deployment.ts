@@ -2,10 +2,12 @@
  * The record of a deployment kept by `quorate auth`: identities with their public keys, revoked keys, and pending enrolments.
  * Pure: each change returns a new value. The record contains no secrets.
  */
+
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../messaging/nats/permissions.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 
@@ -134,7 +136,7 @@ export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'p
   if (other !== undefined)
     throw new FolderError('already-exists', `there is ${other.role} ${other.name} already`, ({ dirAndNats }) =>
       other.role === identity.role
-        ? `A new key: \`quorate auth rotate ${other.role} ${other.name}${dirAndNats}\`.`
+        ? `A new key: \`quorate auth rotate ${other.role} ${shellOperands(other.name, dirAndNats)}\`.`
         : 'Choose another name: controllers and operators share theirs.',
     );
   return { ...deployment, identities: [...deployment.identities, { ...identity, previousKey: null }] };

@@ -2,7 +2,7 @@
 import { listed, plural } from '../../messaging/text/words.js';
 
 export interface ServerEffect {
-  /** Its address; for a leaf node, `leaf NAME`. */
+  /** Its address; for a leaf node, its {@link leafLabel}. */
   readonly server: string;
   /**
    * `applied`: a test showed the change. `outdated`: the change is missing. `untested`: the server says that it has the change, but
@@ -10,6 +10,8 @@ export interface ServerEffect {
    */
   readonly state: 'applied' | 'outdated' | 'untested' | 'away';
 }
+
+export const leafLabel = (name: string): string => `leaf ${name}`;
 
 /** A test of a server fails at least this often before the server counts as away. */
 export const awayAttemptsMin = 3;

@@ -1,4 +1,5 @@
 /** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
+
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
 import { makeDirectory } from '../../messaging/make-directory.js';
@@ -8,6 +9,7 @@ import { createKeyPair, publicKeyOf } from '../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { obtainCreds } from './key-request.js';
 import { configuredRouter, routerConfig, routerFilesIn } from './router-config.js';
@@ -181,7 +183,10 @@ async function withToken(token: EnrolmentToken, own: Credentials, file: string, 
     throw new QuorateError(
       'enrolment-refused',
       'NATS refuses the token: it was used, has expired, was replaced, or has not reached the servers',
-      { remedy: `If it is new: ${copyRemedy} Otherwise: \`quorate auth enrol router ${token.router}\`.`, cause: error },
+      {
+        remedy: `If it is new: ${copyRemedy} Otherwise: \`quorate auth enrol router ${shellOperands(token.router)}\`.`,
+        cause: error,
+      },
     );
   } finally {
     rmSync(file, { force: true });

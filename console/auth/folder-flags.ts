@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { type ErrorCode, QuorateError } from '../../messaging/errors.js';
-import { shellWord } from '../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../messaging/text/shell-word.js';
 
 export const defaultFolder = 'quorate-auth';
 
@@ -52,6 +52,6 @@ export function routerHasKey(router: string): FolderError {
   return new FolderError(
     'already-exists',
     `router ${router} has a key already`,
-    ({ dirAndNats }) => `Revoke it first: \`quorate auth revoke router ${router}${dirAndNats}\`.`,
+    ({ dirAndNats }) => `Revoke it first: \`quorate auth revoke router ${shellOperands(router, dirAndNats)}\`.`,
   );
 }

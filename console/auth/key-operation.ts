@@ -2,6 +2,7 @@
  * Takes a key from a controller as an operation of the cluster. The leader runs the checks, keeps other operations away, and
  * verifies the effect. This process revokes the key when the leader has reached that step, because only it has the signing key.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
@@ -14,6 +15,7 @@ import {
   type OperationView,
   revokeStepName,
 } from '../../messaging/schemas/operations.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { type Access, flagsOf, withControllers } from './access.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';
@@ -161,7 +163,7 @@ function reportOf(state: KeyReport['state'], sentence: string): KeyReport {
 function errorOf({ id, state, error }: OperationView): QuorateError {
   if (error !== null) return QuorateError.fromWire(error);
   return new QuorateError('operation-failed', `the operation ${id} was ${state}; nothing was changed`, {
-    remedy: `See who did that: \`quorate operations show ${id}\`.`,
+    remedy: `See who did that: \`quorate operations show ${shellOperands(id)}\`.`,
   });
 }
 

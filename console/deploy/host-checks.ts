@@ -1,4 +1,5 @@
 /** The checks before an installation. They only look at the host. */
+
 import { lookup } from 'node:dns/promises';
 import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,6 +9,7 @@ import * as z from 'zod';
 import { fail, ok } from '../../messaging/finding.js';
 import { isLoopback } from '../../messaging/nats/security.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
+import { shellOption } from '../../messaging/text/shell-word.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { hostConfigPaths } from '../cli/config/file.js';
 import { oldVersionFindings } from '../nats-check/judge.js';
@@ -162,7 +164,7 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
     return fail(
       check,
       `the bundle has no key, because ${bundle.id} has created its own on its host`,
-      `For a new machine, run \`quorate deploy add ${bundle.address} --replaces ${bundle.id}\`.`,
+      `For a new machine, run \`quorate deploy add ${bundle.address} ${shellOption('replaces', bundle.id)}\`.`,
     );
   return ok(check, installed === null ? 'this host has no controller yet' : `this host has ${bundle.id} already`);
 }

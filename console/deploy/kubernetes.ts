@@ -1,8 +1,10 @@
 /** Fills in the manifests of `deploy/kubernetes`, and adds the namespace, the configuration and a secret for each role. */
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseAllDocuments, stringify } from 'yaml';
 import { QuorateError } from '../../messaging/errors.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
 import { serversOf } from '../auth/deployment.js';
 import { folderFlags } from '../auth/folder-flags.js';
@@ -33,7 +35,7 @@ export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now
   for (const id of controllerIdsOf(plan))
     if (!(await ensureKey(store, id, now)))
       throw new QuorateError('not-found', `the key of controller ${id} was revoked`, {
-        remedy: `Give it a new one with \`quorate auth add controller ${id}${folderFlags(store).dir}\`, or lower --replicas.`,
+        remedy: `Give it a new one with \`quorate auth add controller ${shellOperands(id, folderFlags(store).dir)}\`, or lower --replicas.`,
       });
   const nats = natsFilesOf(store, plan, now);
   const controllers = controllerFilesOf(store, plan);

@@ -2,11 +2,13 @@
  * The plan of a deployment: where its controllers run. It is a file in the folder of `quorate auth`, which holds the keys, and
  * everything that goes to a host is made again from the two.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { nodeIdSchema } from '../../messaging/identifiers.js';
+import { shellOperands, shellOption } from '../../messaging/text/shell-word.js';
 import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
 import type { Deployment } from '../auth/deployment.js';
 import { FolderError, folderFlags } from '../auth/folder-flags.js';
@@ -97,12 +99,12 @@ export function isReplacing({ hosts }: HostsPlan, { replaces }: PlannedHost): bo
   return hosts.some(({ id }) => id === replaces);
 }
 
-function unfinishedReplacement({ id, address, replaces }: PlannedHost): FolderError {
+function unfinishedReplacement({ id, address, replaces = 'ID' }: PlannedHost): FolderError {
   return new FolderError(
     'already-exists',
     `${id} on ${address} replaces ${replaces} already`,
     ({ dir }) =>
-      `To finish that: \`quorate deploy add ${address} --replaces ${replaces}${dir}\`. To give that host up: \`quorate deploy remove ${id}${dir}\`.`,
+      `To finish that: \`quorate deploy add ${address} ${shellOption('replaces', replaces)}${dir}\`. To give that host up: \`quorate deploy remove ${shellOperands(id, dir)}\`.`,
   );
 }
 
@@ -135,7 +137,7 @@ export function withHost(
     if (!there.founder && there.replaces === replaces && (id ?? there.id) === there.id) return { plan, host: there };
     if (isReplacing(plan, there)) throw unfinishedReplacement(there);
     throw new QuorateError('already-exists', `${address} is the host of ${there.id} already`, {
-      remedy: `If that machine was reinstalled, give --replaces ${there.id}.`,
+      remedy: `If that machine was reinstalled, give ${shellOption('replaces', there.id)}.`,
     });
   }
   const rival = plan.hosts.find((each) => replaces !== undefined && each.replaces === replaces);

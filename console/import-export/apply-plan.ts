@@ -5,7 +5,7 @@ import { findKind, type Spec } from '../../messaging/kinds/index.js';
 import { revokedTag } from '../../messaging/revocation.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import { policySides } from '../../messaging/selection.js';
-import { shellWord } from '../../messaging/text/shell-word.js';
+import { shellOperands } from '../../messaging/text/shell-word.js';
 import { type FieldChange, fieldChanges } from '../presentation/entity-document.js';
 import { atPlace, type EntityRules } from './entity-rules.js';
 import { hasKeyTags } from './key-tags.js';
@@ -156,7 +156,7 @@ class ApplyPlanning {
     const owner = tags[applySetTag];
     if (set === undefined || owner === undefined || owner === set) return;
     throw new QuorateError('invalid-request', `the ${kind} ${name} belongs to the set ${owner}`, {
-      remedy: `To move it, remove it from the files of that set, and release it: quorate model update ${kind} ${shellWord(name)} --tag ${applySetTag}-`,
+      remedy: `To move it, remove it from the files of that set, and release it: quorate model update ${kind} ${shellOperands(name, ` --tag ${applySetTag}-`)}`,
     });
   }
 
@@ -188,7 +188,7 @@ class ApplyPlanning {
     // Controllers accept a router that the model does not know, so deleting one would neither end its keys nor keep it revoked.
     for (const { id, name } of surplus.filter(hasKeyTags))
       this.#notes.push(
-        `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${id}`,
+        `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${shellOperands(id)}`,
       );
     const deleted = surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
     try {

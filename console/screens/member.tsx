@@ -4,6 +4,7 @@ import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../..
 import { gateText } from '../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../messaging/schemas/status.js';
+import { shellOption } from '../../messaging/text/shell-word.js';
 import { memberRole, memberState } from '../presentation/columns/members.js';
 import {
   countsInWords,
@@ -87,7 +88,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
 function bringBackFields(id: string): readonly Field[] {
   return [
     { name: 'On its machine', value: 'systemctl restart quorate-controller' },
-    { name: 'Or by hand', value: `quorate node --id ${id} --data-dir DIR, as before` },
+    { name: 'Or by hand', value: `quorate node ${shellOption('id', id)} --data-dir DIR, as before` },
     { name: 'Why it stopped', value: 'journalctl -u quorate-controller, or its stderr' },
   ];
 }

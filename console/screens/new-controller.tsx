@@ -1,6 +1,7 @@
 /** How to add a controller: the commands for its host, and how to join it once it runs. */
 
 import { leaderOf, mayJoin, membersOf } from '../../messaging/health/members.js';
+import { shellOption } from '../../messaging/text/shell-word.js';
 import { startCommand } from '../presentation/start-command.js';
 import type { Facts } from '../state/state.js';
 import { glyphs } from '../theme.js';
@@ -37,7 +38,7 @@ function startByHand(facts: Facts): string {
 function stepLines(facts: Facts, replaces: string | null, width: number): readonly Spans[] {
   const rows = membersOf(facts);
   const blank = rows.filter(mayJoin);
-  const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` --replaces ${replaces}`}`;
+  const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
   const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
   const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');

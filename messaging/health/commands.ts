@@ -1,4 +1,5 @@
 /** The commands that remedies name. The command line and the console spell them differently, so the reader supplies them. */
+import { shellOperands } from '../text/shell-word.js';
 export interface RemedyCommands {
   readonly join: (id: string) => string;
   readonly remove: (id: string) => string;
@@ -9,9 +10,9 @@ export interface RemedyCommands {
 
 /** Ids of controllers need no quotes in a shell. */
 export const shellCommands: RemedyCommands = {
-  join: (id) => `quorate members join ${id}`,
-  remove: (id) => `quorate members remove ${id}`,
-  replace: (id, blank) => `quorate members replace ${id} ${blank}`,
+  join: (id) => `quorate members join ${shellOperands(id)}`,
+  remove: (id) => `quorate members remove ${shellOperands(id)}`,
+  replace: (id, blank) => `quorate members replace ${shellOperands([id, blank])}`,
   migrate: () => 'quorate migrate',
   offlineRouters: 'quorate routers --offline',
 };

@@ -1,6 +1,6 @@
 /** The refusal of a schema or of data, in the same words on the leader and in the command line's own check. */
 import { QuorateError } from '../errors.js';
-import { shellWord } from '../text/shell-word.js';
+import { shellOperands } from '../text/shell-word.js';
 import type { SchemaProblem } from './json-schema.js';
 
 export function invalidSchema({ field, message }: SchemaProblem): QuorateError {
@@ -12,7 +12,7 @@ export function invalidSchema({ field, message }: SchemaProblem): QuorateError {
 export function invalidData(type: string, { field, message, rule }: SchemaProblem): QuorateError {
   const source = rule === undefined ? `type ${type}` : `rule \`${rule}\` of ${type}`;
   return new QuorateError('invalid-entity', `config: ${field}: ${message} (${source})`, {
-    remedy: `Correct the named field. To see the schema: quorate model get configType ${shellWord(type)}`,
+    remedy: `Correct the named field. To see the schema: quorate model get configType ${shellOperands(type)}`,
     details: { kind: 'config', field, rule },
   });
 }

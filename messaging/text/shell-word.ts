@@ -10,3 +10,18 @@ export function shellWord(word: string): string {
     [...new TextEncoder().encode(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
   return `$'${[...word].map((each) => (invisible.test(each) || /['\\]/.test(each) ? octal(each) : each)).join('')}'`;
 }
+
+/**
+ * The end of a command: its operands, and then `options`, each of which begins with a space. An operand that begins with a hyphen
+ * would be read as an option, so the options then come first, followed by `--`.
+ */
+export function shellOperands(operands: string | readonly string[], options = ''): string {
+  const words = [operands].flat();
+  const quoted = words.map(shellWord).join(' ');
+  return words.some((word) => word.startsWith('-')) ? `${options} -- ${quoted}`.trimStart() : `${quoted}${options}`;
+}
+
+/** An option with its value. A value that begins with a hyphen is attached with `=`, or it would be read as an option. */
+export function shellOption(flag: string, value: string): string {
+  return `--${flag}${value.startsWith('-') ? '=' : ' '}${shellWord(value)}`;
+}

@@ -1,4 +1,5 @@
 /** Issues the creds of controllers, operators and routers. No NATS server needs to hear of them. */
+
 import { existsSync } from 'node:fs';
 import { validate } from '../../../messaging/errors.js';
 import { readCreds } from '../../../messaging/nats/credential-files.js';
@@ -6,6 +7,7 @@ import { formatCreds } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { speakerOf } from '../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
 import {
   type Identity,
@@ -68,7 +70,8 @@ export function controllerFiles(store: AuthStore, id: string): readonly FileText
     throw new FolderError(
       'not-found',
       `the seed of controller ${id} is only on its host`,
-      ({ dirAndNats }) => `Create a second key here: \`quorate auth rotate controller ${id} --keep-old${dirAndNats}\`.`,
+      ({ dirAndNats }) =>
+        `Create a second key here: \`quorate auth rotate controller ${shellOperands(id, ` --keep-old${dirAndNats}`)}\`.`,
     );
   return [
     { name: 'controller.creds', text: readCreds(credsFile), secret: true },

@@ -6,7 +6,7 @@ import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocatio
 import { addressOf } from '../../../messaging/nats/server-order.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
-import { awayAttemptsMin, type ServerEffect } from '../effect.js';
+import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
 import { jwtsInUse, leafServerName, send } from './system.js';
 
@@ -51,7 +51,7 @@ export async function testLeaf(
   leaf: Leaf,
   confirming: Promise<readonly string[]>,
 ): Promise<ServerEffect> {
-  const server = `leaf ${leaf.name}`;
+  const server = leafLabel(leaf.name);
   const [address = ''] = serversOf({ hosts: [leaf.host], port: leaf.port });
   // A generated leaf node greets before the handshake, whatever the cluster's servers do.
   const options = commonOptions({ ...access, tlsFirst: false });

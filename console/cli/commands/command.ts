@@ -2,9 +2,11 @@
  * A command as data: its path, settings, arguments, help text and function. The parser, the help, the completion and docs/cli.md
  * are made from it.
  */
+
 import type { z } from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/text/schema-problem.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { resolveSettings, type Sources } from '../config/resolve.js';
 import type { Completes, SettingTable, SettingValues } from '../config/setting.js';
 import { type Target, targetText } from '../config/target.js';
@@ -53,8 +55,8 @@ export function inTarget({ target }: Pick<CommandContext, 'target'>): string {
 }
 
 /** A command to print as the next step. Pasted as it is, it reaches the same cluster, not that of the context in use. */
-export function followUp({ target }: Pick<CommandContext, 'target'>, words: string): string {
-  return `quorate ${words}${target?.flags ?? ''}`;
+export function followUp({ target }: Pick<CommandContext, 'target'>, words: string, operand: string): string {
+  return `quorate ${words} ${shellOperands(operand, target?.flags)}`;
 }
 
 interface CommandText {

@@ -1,7 +1,9 @@
 /** `quorate context`: manages named clusters. */
+
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import { clientSettings, setting, watchSetting, yesSetting } from '../config/common.js';
 import {
   type Context,
@@ -194,7 +196,7 @@ function warnOfConfigFile({ out, env }: Pick<CommandContext, 'out' | 'env'>, nam
   const file = configFilePath(env['QUORATE_CONFIG'] || undefined, env);
   if (file !== undefined)
     out.warn(
-      `the config file ${file} takes precedence over the context in use; give --context ${name} to use the context`,
+      `the config file ${file} takes precedence over the context in use; give ${shellOption('context', name)} to use the context`,
     );
 }
 

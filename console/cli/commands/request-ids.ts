@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
 import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 
 /**
  * A client whose changes carry ids derived from `given`. If the outcome of a change is unknown, the error names the command that
@@ -40,7 +40,7 @@ function explained(
   const failure = toQuorateError(error);
   if (failure.details?.['mayBeDone'] !== true) return failure;
   const show = commandThatShows(verb, { ...params }, requestId);
-  const again = `Or repeat the command with \`--request-id ${given}\`: each change is made once.`;
+  const again = `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
       remedy: `Check the result: \`${show}\`. ${again}`,
@@ -56,14 +56,14 @@ function commandThatShows(verb: ApiVerb, params: Readonly<Record<string, unknown
     case 'model.create':
     case 'model.update':
     case 'model.delete':
-      return `quorate model get ${params['kind']} ${shellWord(String(params['name'] ?? params['id']))}`;
+      return `quorate model get ${params['kind']} ${shellOperands(String(params['name'] ?? params['id']))}`;
     case 'model.undo':
       return 'quorate model history';
     case 'operation.start':
-      return `quorate operations show ${requestId}`;
+      return `quorate operations show ${shellOperands(requestId)}`;
     case 'operation.cancel':
     case 'operation.resume':
-      return `quorate operations show ${params['id']}`;
+      return `quorate operations show ${shellOperands(String(params['id']))}`;
     case 'snapshot.create':
       return 'quorate snapshot list';
     default:

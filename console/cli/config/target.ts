@@ -3,7 +3,7 @@
  * a config file in the current folder and the context in use name different clusters, the operator must choose before anything is
  * changed.
  */
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type Context, contextKeys, withContext } from './contexts.js';
 import type { ConfigFile } from './file.js';
@@ -44,14 +44,14 @@ function connectionFlagsIn({ flags, env }: Sources): string {
     .flatMap((setting) => {
       const variable = choosing.includes(setting) ? env[setting.env ?? '']?.trim() || undefined : undefined;
       const given = flags[setting.flag ?? ''] ?? variable ?? [];
-      return [given].flat().map((value) => ` --${setting.flag}${valueText(value)}`);
+      return [given].flat().map((value) => ` ${optionText(setting.flag ?? '', value)}`);
     })
     .join('');
 }
 
-function valueText(value: unknown): string {
-  if (typeof value === 'boolean') return value ? '' : '=false';
-  return ` ${shellWord(String(value))}`;
+function optionText(flag: string, value: unknown): string {
+  if (typeof value === 'boolean') return value ? `--${flag}` : `--${flag}=false`;
+  return shellOption(flag, String(value));
 }
 
 /** `cluster prod (context prod)`, for the questions and answers of commands that change the cluster. */

@@ -1,5 +1,7 @@
 /** Asks the operator to choose a cluster when the config file and the context in use name different ones. */
+
 import { QuorateError } from '../../../messaging/errors.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import type { Rivals, Target } from '../config/target.js';
 import { ask } from './confirm.js';
 import type { Output } from './output.js';
@@ -11,7 +13,7 @@ export async function chooseTarget(
   { byFile, byContext }: Rivals,
   contextName: string,
 ): Promise<'file' | 'context'> {
-  const remedy = `Name one: --context ${contextName} for ${clusterOf(byContext)}, or --cluster ${byFile.cluster} for ${clusterOf(byFile)}.`;
+  const remedy = `Name one: ${shellOption('context', contextName)} for ${clusterOf(byContext)}, or ${shellOption('cluster', byFile.cluster)} for ${clusterOf(byFile)}.`;
   if (!out.canAsk)
     throw new QuorateError(
       'not-confirmed',

@@ -1,7 +1,7 @@
 /** Asks for a typed confirmation, so that a single key never changes the cluster. */
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../../../messaging/errors.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import { harmless } from '../../presentation/text.js';
 import type { Output } from './output.js';
 
@@ -37,7 +37,7 @@ export async function confirm(
 
 /** Flags that confirm in a script what cannot be undone: its name is given as well. */
 export function namedInScript(word = 'NAME'): string {
-  return `--yes --i-understand ${shellWord(word)}`;
+  return `--yes ${shellOption('i-understand', word)}`;
 }
 
 /**

@@ -5,11 +5,13 @@
  * verified. Then older ones are deleted, but only those written by this schedule (`retention.ts`). The status shows the
  * result of the last backup; a failed or overdue backup raises an alarm.
  */
+
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import type { ModelMeta } from '../../model/index.js';
 import { type SnapshotFile, type SnapshotManifest, transferFolderName } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';
@@ -153,7 +155,7 @@ export class ScheduledBackups {
         code: failedKey,
         severity: 'error',
         message: `the scheduled backup on ${nodeId} failed: ${message}`,
-        remedy: `${remedy} The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create --node ${nodeId}\`.`,
+        remedy: `${remedy} The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create ${shellOption('node', nodeId)}\`.`,
       });
       return false;
     }

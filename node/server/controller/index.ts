@@ -2,9 +2,11 @@
  * One controller, from start to stop: begins as the start-up table decided, and changes its state (blank, member, standalone,
  * removed, damaged) with all that follows from it. `wiring.ts` shows what it consists of.
  */
+
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { Member } from '../../member/member.js';
 import { dropDamagedTail } from '../../storage/log/lost-past.js';
 import { answerPeer } from '../api/peers.js';
@@ -243,7 +245,8 @@ export class Controller {
   #sayWhatItWaitsFor(): void {
     const { log, config } = this.#context;
     const { bootstrapExpect: expected, nodeId } = config;
-    if (expected === undefined) log.info('blank: waiting to be joined', { command: `quorate members join ${nodeId}` });
+    if (expected === undefined)
+      log.info('blank: waiting to be joined', { command: `quorate members join ${shellOperands(nodeId)}` });
     else log.info('blank: waiting for the others, to begin or join a cluster', { expected });
   }
 

@@ -1,4 +1,5 @@
 /** Decides whether a router gets a JWT for the key that it sent, and what the model records of it. Pure. */
+
 import { QuorateError } from '../../../messaging/errors.js';
 import {
   keysOfRouter,
@@ -10,6 +11,7 @@ import {
   tokenTag,
 } from '../../../messaging/revocation.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 
 export interface KeyRequest {
   readonly router: string;
@@ -51,7 +53,7 @@ export function decideKey(
   }
   if (entity.spec['disabled'] === true)
     throw new QuorateError('enrolment-refused', `router ${router} is disabled in the model`, {
-      remedy: `Enable it: quorate model update router ${router} --set disabled=false`,
+      remedy: `Enable it: quorate model update router ${shellOperands(router, ' --set disabled=false')}`,
     });
   if (replacedKeysOf(entity).length >= replacedKeysMax)
     throw new QuorateError(

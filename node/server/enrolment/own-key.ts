@@ -2,6 +2,7 @@
  * Lets `quorate auth rotate` move this controller to a new key before the old one ends. In operator mode the controller creates
  * that key itself, so no seed travels. It gives up its file only for creds that NATS has accepted.
  */
+
 import { accessSync, constants, realpathSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -10,6 +11,7 @@ import { fileIdOf, readCreds, readSeed } from '../../../messaging/nats/credentia
 import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { Context } from '../context/index.js';
 
 const reconnectMaxMs = 8_000;
@@ -56,7 +58,7 @@ export class OwnKey {
     else if (jwt !== undefined && this.#next?.publicKey === publicKey) await this.#store(jwt, this.#next);
     else
       throw new QuorateError('not-found', `${nodeId} does not have the key ${publicKey}`, {
-        remedy: `Copy the new file to its host, or begin again: \`quorate auth rotate controller ${nodeId}\`.`,
+        remedy: `Copy the new file to its host, or begin again: \`quorate auth rotate controller ${shellOperands(nodeId)}\`.`,
       });
     // Renewing a connection loses the messages under way on it.
     if (state.isLeading) await this.#replica.handOver();
@@ -115,7 +117,7 @@ export class OwnKey {
     if (file !== null) return file;
     const { nodeId } = this.#context;
     throw new QuorateError('not-writable', `${nodeId} has no creds file that it can replace`, {
-      remedy: `Create the key with \`quorate auth rotate controller ${nodeId} --keep-old\`, and copy the file.`,
+      remedy: `Create the key with \`quorate auth rotate controller ${shellOperands(nodeId, ' --keep-old')}\`, and copy the file.`,
     });
   }
 

@@ -7,6 +7,7 @@ import { encode } from '@msgpack/msgpack';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { Replica } from '../../member/replica.js';
 import { invitationOf } from '../../member/transport/peer-messages.js';
 import { type ChangeRow, encodeCommand, type ModelMeta } from '../../model/index.js';
@@ -248,7 +249,7 @@ export class LeaderDuties {
           code: 'lost-log',
           severity: 'error',
           message: `the member ${node} has lost its data and is blank, and its version cannot be restored as a member`,
-          remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${node}), then join it again.`,
+          remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${shellOperands(node)}), then join it again.`,
         });
       },
     );

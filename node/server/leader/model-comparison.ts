@@ -3,9 +3,11 @@
  * only a comparison of all members ends. The alarm is stored, and a former leader keeps it until the next one has taken it
  * over, so that neither a restart nor an election makes the cluster look healthy.
  */
+
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
+import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 import type { Context } from '../context/index.js';
 import { UnverifiedMembers } from './unverified-members.js';
 
@@ -192,5 +194,5 @@ export class ModelWatch {
 }
 
 function saveAndReplace(node: string): string {
-  return `Save its model, which may hold writes that the others lost: \`quorate snapshot create --node ${node}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${node} NEW\`.`;
+  return `Save its model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\`.`;
 }

@@ -2,7 +2,9 @@
  * Liveness and readiness of a controller, as conditions in words. A controller is alive while its event loop runs, because a
  * restart can repair nothing else. It is ready when it can do its work now. Pure.
  */
+
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { ControllerFacts, Facts } from './facts.js';
 
 export interface Condition {
@@ -59,7 +61,7 @@ function stateFailure({ status }: ControllerFacts): string | null {
     case 'standalone':
       return null;
     case 'blank':
-      return `blank: join it with \`quorate members join ${status.node}\``;
+      return `blank: join it with \`quorate members join ${shellOperands(status.node)}\``;
     case 'removed':
       return 'removed from its cluster: it serves no requests until `quorate reset` makes it blank';
     case 'damaged':

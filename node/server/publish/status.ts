@@ -1,4 +1,5 @@
 /** The status of this controller, built from its parts, and published on change and once a second. */
+
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { lacksOf } from '../../../messaging/nats/security.js';
 import { addressOf } from '../../../messaging/nats/server-order.js';
@@ -13,6 +14,7 @@ import type {
   RaftRole,
 } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
+import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../member/timing.js';
@@ -144,14 +146,14 @@ function refusalOf(
     return {
       code: 'nats-refused',
       message: `the credentials of ${config.nodeId} do not allow it to receive requests as the leader`,
-      remedy: `Grant the subjects that \`quorate check nats --role controller --id ${config.nodeId}\` names, and restart ${config.nodeId}.`,
+      remedy: `Grant the subjects that \`quorate check nats --role controller ${shellOption('id', config.nodeId)}\` names, and restart ${config.nodeId}.`,
     };
   const pausedBy = storage.model.meta()?.writesPausedBy;
   if (pausedBy !== undefined)
     return {
       code: 'paused',
       message: 'an operation has paused writes while it replaces the model',
-      remedy: `Wait for it: \`quorate operations watch ${pausedBy}\`.`,
+      remedy: `Wait for it: \`quorate operations watch ${shellOperands(pausedBy)}\`.`,
     };
   if (raft?.transferTarget === undefined) return undefined;
   const message = `${config.nodeId} is handing leadership to ${raft.transferTarget}`;

@@ -1,10 +1,12 @@
 /** Decides how a controller answers a router's hello. Pure. */
+
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { agreeVersion, protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import { revokedTag } from '../../../messaging/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, HelloReply, HelloRequest } from '../../../messaging/schemas/router.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { RouterModelReader } from './model-reader.js';
 
 export interface HelloFacts {
@@ -61,11 +63,11 @@ function disabledError(router: string, entity: Entity | null): WireError {
   const revoked = entity?.tags[revokedTag];
   if (revoked !== undefined) {
     return new QuorateError('hello-refused', `the key of router ${router} was revoked at ${revoked}`, {
-      remedy: `To let it connect again: quorate auth enrol router ${router}`,
+      remedy: `To let it connect again: quorate auth enrol router ${shellOperands(router)}`,
     }).toWire();
   }
   return new QuorateError('hello-refused', `the router ${router} is disabled in the model`, {
-    remedy: `Enable it: quorate model update router ${router} --set disabled=false`,
+    remedy: `Enable it: quorate model update router ${shellOperands(router, ' --set disabled=false')}`,
   }).toWire();
 }
 

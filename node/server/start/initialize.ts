@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/text/shell-word.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { ControllerConfig } from '../config.js';
@@ -98,7 +98,7 @@ export async function listenIfAlone(context: Context): Promise<void> {
   const isJustBegun = isUnused(meta, storage.raft.lastIndex());
   const isShared = meta.configuration.voters.length > 1;
   if (isShared && !isJustBegun) return;
-  const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${config.nodeId}\`. If the other one is wrong, stop it first.`;
+  const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${shellOperands(config.nodeId)}\`. If the other one is wrong, stop it first.`;
   await listenForOthers(
     context,
     remedy,
@@ -122,7 +122,7 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
   const twin = await client.request('status.get', {}, once).catch((error: unknown) => {
     if (isBlank && toQuorateError(error).code === 'nats-refused')
       throw new QuorateError('nats-refused', `the NATS server does not let these credentials speak for ${nodeId}`, {
-        remedy: `Each controller needs its own: \`quorate auth add controller ${nodeId}\` makes a key, and says how to use it.`,
+        remedy: `Each controller needs its own: \`quorate auth add controller ${shellOperands(nodeId)}\` makes a key, and says how to use it.`,
       });
     return undefined;
   });
@@ -162,7 +162,7 @@ export async function listenForOthers(
 
 /** Listens for an existing cluster, and for others that want to begin one now. @throws QuorateError `cluster-exists` */
 async function agreeToBegin(context: Context, bootstrapper: Founders, setting: string): Promise<void> {
-  const remedy = `Start it without ${setting}, then join it: quorate members join ${context.config.nodeId}`;
+  const remedy = `Start it without ${setting}, then join it: quorate members join ${shellOperands(context.config.nodeId)}`;
   try {
     await bootstrapper.agreeToBeginAlone(async () => {
       // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak later.

@@ -7,7 +7,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
 import { refuseUnwritable } from '../../../messaging/text/new-folder.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption, shellWord } from '../../../messaging/text/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { decideStart } from '../../member/start/decide-start.js';
 import {
@@ -53,7 +53,7 @@ export async function checkOfflineRestore(request: OfflineRestore, client: ApiCl
   refuseUnwritable(request.directory, '--data-dir');
   refuseUnlessBlank(inspectDirectory(request.directory), request);
   const config = { cluster: request.cluster, nodeId: request.nodeId };
-  const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${request.nodeId}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} --cluster ${request.cluster}\`.`;
+  const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${shellOperands(request.nodeId)}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} ${shellOption('cluster', request.cluster)}\`.`;
   // No controller runs in this process, so one with the same id is a member of a running cluster too.
   await listenForOthers({ config, client }, remedy, () => true);
 }
@@ -98,7 +98,7 @@ function refuseUnlessBlank(facts: DirectoryFacts, { directory, cluster, nodeId, 
     'not-blank',
     `the data directory ${directory} belongs to ${held.node} of the cluster ${held.cluster} already`,
     {
-      remedy: `To restore into that cluster, start it, then \`quorate restore ${shellWord(file.path)} --cluster ${held.cluster}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
+      remedy: `To restore into that cluster, start it, then \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
     },
   );
 }

@@ -5,7 +5,7 @@
 import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOption, shellWord } from '../../../messaging/text/shell-word.js';
 import { raftFileName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 
@@ -32,7 +32,7 @@ export class DataDirectoryWatch {
   reportLoss(found: string): void {
     const { nodeId, dataDirectory, alarms } = this.#context;
     const message = `${nodeId} is out of service, because ${found}`;
-    const remedy = `Do not stop it yet: first save the model that it still holds with \`quorate snapshot create --node ${nodeId}\`. Then put the directory back, or restart it to be refilled by a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE --id ${nodeId} --data-dir ${shellWord(dataDirectory)}\`.`;
+    const remedy = `Do not stop it yet: first save the model that it still holds with \`quorate snapshot create ${shellOption('node', nodeId)}\`. Then put the directory back, or restart it to be refilled by a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
     const [code, summary] = ['data-dir-lost', 'the data directory is gone: out of service'] as const;
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }

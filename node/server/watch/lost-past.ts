@@ -5,7 +5,7 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/text/shell-word.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
 import type { Context } from '../context/index.js';
@@ -153,7 +153,7 @@ export class LostPast {
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
     return this.#isAlone()
       ? `No other member has its model. Stop it, and run \`quorate doctor --data-dir ${shellWord(dataDirectory)}\`: it shows what is undamaged, and how to continue.`
-      : `Replace it: stop it, ${blank}, start it under a new id, then \`quorate members replace ${nodeId} NEW\`.`;
+      : `Replace it: stop it, ${blank}, start it under a new id, then \`quorate members replace ${shellOperands([nodeId, 'NEW'])}\`.`;
   }
 
   #isAlone(): boolean {

@@ -21,7 +21,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption, shellWord } from '../../../messaging/text/shell-word.js';
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
@@ -97,10 +97,10 @@ function replaceRemedy(
   const { node, cluster, voters, membership } = contents;
   const isAlone = voters === 1 || membership === 'standalone';
   if (!isAlone)
-    return `Remove it from a member with \`quorate members remove ${node ?? 'ID'}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
+    return `Remove it from a member with \`quorate members remove ${shellOperands(node ?? 'ID')}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
   if (isModelWhole && membership !== 'standalone')
-    return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} --id ${node ?? 'ID'} --owner-cluster ${cluster ?? 'CLUSTER'}\`.`;
-  return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE --id ${node ?? 'ID'} --data-dir ${shellWord(directory)}\`.`;
+    return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} ${shellOption('id', node ?? 'ID')} ${shellOption('owner-cluster', cluster ?? 'CLUSTER')}\`.`;
+  return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE ${shellOption('id', node ?? 'ID')} --data-dir ${shellWord(directory)}\`.`;
 }
 
 // ------------------------------------------------------------------------------------------------------------- databases

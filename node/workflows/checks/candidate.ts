@@ -5,6 +5,7 @@
 
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
 import { agreeVersion } from '../../../messaging/protocol.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { plural } from '../../../messaging/text/words.js';
 import { gatesBeyond } from '../../model/index.js';
 import type { Facts, Probe } from '../facts.js';
@@ -59,7 +60,7 @@ export const candidateNotMember: Check = {
     const promotable =
       parameters.workflow === 'join' && parameters.role === 'voter' && facts.configuration.learners.includes(target);
     return promotable
-      ? fail(`${target} is a learner already`, `Make it a voter: \`quorate members promote ${target}\`.`)
+      ? fail(`${target} is a learner already`, `Make it a voter: \`quorate members promote ${shellOperands(target)}\`.`)
       : fail(`${target} is a member already`);
   },
 };

@@ -1,4 +1,5 @@
 /** Checks of the present cluster, before every change of membership or leadership. */
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { plural } from '../../../messaging/text/words.js';
 import { heardNow, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
@@ -45,7 +46,7 @@ export const noOperationRunning: Check = {
       ? ok('no operation is running')
       : fail(
           `the operation ${running.id} (${running.parameters.workflow}) is running on ${running.runner}`,
-          `Wait until it ends, or watch it: \`quorate operations watch ${running.id}\`.`,
+          `Wait until it ends, or watch it: \`quorate operations watch ${shellOperands(running.id)}\`.`,
         ),
 };
 

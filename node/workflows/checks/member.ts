@@ -1,5 +1,7 @@
 /** Checks of a member that is to be removed, or to lead. */
+
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { formatCount, plural } from '../../../messaging/text/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
@@ -53,7 +55,7 @@ export const targetIsLearner: Check = {
     if (configuration.learners.includes(target)) return ok(`${target} is a learner`);
     return isVoter(configuration, target)
       ? fail(`${target} is a voter already`, 'There is nothing to do.')
-      : fail(`${target} is not a member`, `Join it as a voter: \`quorate members join ${target}\`.`);
+      : fail(`${target} is not a member`, `Join it as a voter: \`quorate members join ${shellOperands(target)}\`.`);
   },
 };
 
@@ -112,7 +114,10 @@ export const failuresSurvived: Check = {
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;
-    return warn(said, `${node} is blank, and can take its place: \`quorate members replace ${target} ${node}\`.`);
+    return warn(
+      said,
+      `${node} is blank, and can take its place: \`quorate members replace ${shellOperands([target, node])}\`.`,
+    );
   },
 };
 

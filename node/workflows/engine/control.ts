@@ -6,6 +6,7 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { isAsked, type Operation, type StepRecord } from '../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { Step, Workflow } from '../definition.js';
 import { stepOf, stepsOf } from './record.js';
 
@@ -39,7 +40,10 @@ export function judgeCancel(
       return { type: 'nothing-to-do' };
     case 'done':
     case 'failed':
-      return refuse(`it has ended as ${operation.state}`, `See it: \`quorate operations show ${operation.id}\`.`);
+      return refuse(
+        `it has ended as ${operation.state}`,
+        `See it: \`quorate operations show ${shellOperands(operation.id)}\`.`,
+      );
     case 'running':
       break;
   }
@@ -55,7 +59,7 @@ export function judgeCancel(
   if (operation.verifications.some(({ state }) => state !== 'pending'))
     return refuse(
       'all its steps are done, and only their effect is still verified',
-      `Wait until it ends: \`quorate operations watch ${operation.id}\`.`,
+      `Wait until it ends: \`quorate operations watch ${shellOperands(operation.id)}\`.`,
     );
   const { requestedBy, origin, at } = by;
   return {
@@ -89,7 +93,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
     case 'rolling-back':
       return { type: 'nothing-to-do' };
     case 'done':
-      return refuse('it is done', `See what it did: \`quorate operations show ${operation.id}\`.`);
+      return refuse('it is done', `See what it did: \`quorate operations show ${shellOperands(operation.id)}\`.`);
     case 'cancelled':
       return refuse('it was cancelled, and its steps were undone', 'Start a new operation if you still need it.');
     case 'failed':

@@ -137,6 +137,16 @@ test.serial('policies of a file with posture checks need a confirmation that nam
   t.regex((await run('import FILE --yes', later)).stderr, /lose their posture checks/, 'the policy applies to bob too');
 });
 
+test.serial('a printed command works for a name that begins with a hyphen', async (t) => {
+  const type = { kind: 'configType', name: '-t', spec: { schema: { type: 'object', required: ['p'] } } };
+  const created = await run('apply -f FILE --yes', JSON.stringify(type), 'fleet.json');
+  t.is(created.code, 0, created.stderr);
+  const config = { kind: 'config', name: 'empty', spec: { type: '-t', data: {} } };
+  const { stderr } = await run('apply -f FILE --yes', JSON.stringify(config), 'fleet.json');
+  const [, printed = stderr] = /quorate (model get .*)/.exec(stderr) ?? [];
+  t.regex((await run(printed)).stdout, /name: -t/, printed);
+});
+
 test.serial('the printed undo names the cluster as the command did, and works as it is printed', async (t) => {
   const folder = temporaryDirectory('undo');
   const [config, file] = [path.join(folder, 'other one.yaml'), path.join(folder, 'service.yaml')];

@@ -5,6 +5,7 @@ import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
 import { errorTable } from '../../../messaging/errors.js';
+import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 import { startRules } from '../../../node/member/start/decide-start.js';
 import { workflows } from '../../../node/workflows/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -16,6 +17,8 @@ const commandsIn = (text: string): readonly string[] =>
 /** Why the line could not be run as it stands, or undefined. `{directory}` and `${id}` stand for one word. */
 function problemOf(line: string, isToBeRun = true): string | undefined {
   const words = line
+    .replaceAll(/\$\{shellOption\('([\w-]+)'[^}]*\}/g, '--$1 word')
+    .replaceAll(/\$\{shellOperands\(\[[^}]*\}/g, 'word word')
     .replaceAll(/\$?\{[^}]*\}+/g, 'word')
     .trim()
     .split(/\s+/);
@@ -79,9 +82,22 @@ test('the table of errors, the start-up table and the checks name commands that 
 });
 
 test('a path in a command that is said is one word of it, whatever it holds', (t) => {
-  const unquoted = /(--data-dir |quorate restore )\$\{(?!shellWord\()[^}]*\}+/g;
+  const unquoted = /(--data-dir |quorate restore )\$\{(?!shell(?:Word|Operands)\()[^}]*\}+/g;
   t.regex('`quorate reset --data-dir $' + '{directory}`', unquoted);
   for (const [file, source] of sources) t.deepEqual([...source.matchAll(unquoted)].flat(), [], file);
+});
+
+test('an id in a command that is said stays an id, also if it begins with a hyphen', (t) => {
+  const bare =
+    /quorate (?:members|operations|routers|context|auth \w+|model \w+) \w+ \$\{(?!shellOp|kind|role)[^}]*\}/g;
+  t.regex('`quorate members join $' + '{id}`', bare);
+  for (const [file, source] of sources) t.deepEqual([...source.matchAll(bare)].flat(), [], file);
+  for (const id of ['n1', '-n1', '-y', '--yes']) {
+    const parsed = (line: string) => parseLine(line.split(' '), root, commands);
+    const { words, flags } = parsed(`members replace ${shellOperands([id, 'n2'], ' --dry-run')}`);
+    t.deepEqual([words, flags], [[id, 'n2'], { 'dry-run': true }]);
+    t.deepEqual(parsed(`snapshot create ${shellOption('node', id)}`).flags, { node: id });
+  }
 });
 
 test('so does whatever else is said anywhere', (t) => {

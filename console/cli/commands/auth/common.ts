@@ -1,7 +1,7 @@
 /** Settings and functions shared by the commands of `quorate auth`. */
 
 import * as z from 'zod';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
 import { type Access, accessTo, flagsOf, keyPathOf } from '../../../auth/access.js';
 import {
   type Identity,
@@ -11,7 +11,7 @@ import {
   nameSchemaOf,
   serversOf,
 } from '../../../auth/deployment.js';
-import { type Applied, serversIn, testedSentence } from '../../../auth/effect.js';
+import { type Applied, leafLabel, serversIn, testedSentence } from '../../../auth/effect.js';
 import { defaultFolder, type Folder, FolderError } from '../../../auth/folder-flags.js';
 import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
 import { AuthStore } from '../../../auth/store.js';
@@ -91,7 +91,7 @@ export interface Outcome {
   /** True before that. */
   readonly pending: string;
   /** In operator mode, the command that tests the servers again, with its flags. */
-  readonly again?: string;
+  readonly again?: Repetition;
 }
 
 /** The first line has a tick only if every server was tested. */
@@ -103,16 +103,19 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
 }
 
+/** The command that repeats a change, with further options, each of which begins with a space. */
+export type Repetition = (options?: string) => string;
+
 /** In operator mode, how to complete a revocation that not every server was seen to enforce. */
-export function adviceLines(access: Access, applied: Applied, command?: string): readonly string[] {
+export function adviceLines(access: Access, applied: Applied, command?: Repetition): readonly string[] {
   const { dirAndNats } = flagsOf(access);
-  const again = command ?? `quorate auth push${dirAndNats}`;
+  const again = command ?? ((options = '') => `quorate auth push${dirAndNats}${options}`);
   if (!applied.reload.done)
-    return ['The change is saved in the folder; --nats names other addresses.', `Then: ${again}`];
+    return ['The change is saved in the folder; --nats names other addresses.', `Then: ${again()}`];
   if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
-    return ['Repeat this on a machine that reaches them, or rely on their confirmation:', `${again} --accept-untested`];
+    return ['Repeat this on a machine that reaches them, or rely on their confirmation:', again(' --accept-untested')];
   const away = serversIn(applied, 'away');
-  const leaves = away.filter((server) => server.startsWith('leaf '));
+  const leaves = (access.deployment.leaves ?? []).filter(({ name }) => away.includes(leafLabel(name)));
   const [leaf] = leaves;
   return [
     ...(leaf !== undefined && leaves.length === away.length
@@ -121,9 +124,9 @@ export function adviceLines(access: Access, applied: Applied, command?: string):
     ...(leaf === undefined
       ? []
       : [
-          `A leaf node takes it only while it is connected. If it is gone: \`quorate auth revoke ${leaf}${dirAndNats}\`.`,
+          `A leaf node takes it only while it is connected. If it is gone: \`quorate auth revoke leaf ${shellOperands(leaf.name, dirAndNats)}\`.`,
         ]),
-    `Then: ${again}`,
+    `Then: ${again()}`,
   ];
 }
 

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOption, shellWord } from '../../../../messaging/text/shell-word.js';
 import { keyPathOf } from '../../../auth/access.js';
 import { serverDays } from '../../../auth/certificate.js';
 import { type Deployment, isOperatorMode, type ManagedRole, registrarName } from '../../../auth/deployment.js';
@@ -178,7 +178,7 @@ export const authInitCommand = defineFolderCommand({
           ? []
           : [`                    first copy the files of ${folder} into ${natsFolder} on its host`]),
         ...(hasHostFolders ? [`                    each host has its own folder in ${store.directory}/hosts`] : []),
-        `  a controller      quorate node --id ${controller} --data-dir DIR ${flagsOf('controller', controller)}`,
+        `  a controller      quorate node ${shellOption('id', controller)} --data-dir DIR ${flagsOf('controller', controller)}`,
         `  an operator       quorate console ${flagsOf('operator', operator)}`,
         `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
         out.style('dim', `  Keep ${store.directory} where nobody else can read it: it gives full access.`),

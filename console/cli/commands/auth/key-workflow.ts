@@ -2,8 +2,10 @@
  * The workflow that takes a key from a controller, on the command line: plan, checks, confirmation and progress. If the cluster
  * cannot run an operation, the key is still revoked after this machine's checks, because a stolen key must end without a quorum too.
  */
+
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { type Access, flagsOf } from '../../../auth/access.js';
 import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../../../auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../auth/controllers.js';
@@ -20,6 +22,7 @@ import { StepPrinter } from '../../output/step-printer.js';
 import type { CommandContext, ExitCode } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { originOf } from '../session.js';
+import type { Repetition } from './common.js';
 
 export const keyWorkflowSettings = {
   dryRun: dryRunSetting('Run the checks, and change nothing'),
@@ -37,7 +40,7 @@ export interface KeyPlan {
   /** The leader's plan, or the reason why there will be no operation. */
   readonly operation: OperationPlan | string;
   /** The command that overrides the checks, if it is not the present one. */
-  readonly overriddenBy?: string;
+  readonly overriddenBy?: Repetition;
 }
 
 /** The id of the operation; null if there was none. */
@@ -63,8 +66,8 @@ export async function planRevocation(context: CommandContext, access: Access, id
   const facts = await context.out.during('Asking the controllers', askControllers(access, id));
   const parameters = { workflow: 'revoke-key', node: id } as const;
   const remedy = facts.statuses.some(({ node, state }) => node === id && state === 'standalone')
-    ? `Give it a new key instead: \`quorate auth rotate controller ${id}${flagsOf(access).dirAndNats}\`.`
-    : `Remove ${id} before you revoke its key: \`quorate members remove ${id}\`.`;
+    ? `Give it a new key instead: \`quorate auth rotate controller ${shellOperands(id, flagsOf(access).dirAndNats)}\`.`
+    : `Remove ${id} before you revoke its key: \`quorate members remove ${shellOperands(id)}\`.`;
   if (!wasRevoked(access.deployment, { role: 'controller', name: id }))
     return planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) });
   // A repeated revocation only brings it to the servers that were away, so no check may stop it.
@@ -113,7 +116,7 @@ export function refuseFailed(
 ): void {
   const failed = failureIn(findings);
   if (failed === undefined || understood !== undefined) return;
-  const override = `${overriddenBy === undefined ? '' : `${overriddenBy} `}${namedInScript(parameters.node)}`;
+  const override = overriddenBy?.(` ${namedInScript(parameters.node)}`) ?? namedInScript(parameters.node);
   throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; its key is still valid`, {
     remedy: `${failed.remedy} If the key was stolen and must end at once: \`${override}\`.`,
     details: { findings },

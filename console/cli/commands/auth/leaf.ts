@@ -1,7 +1,7 @@
 /** `quorate auth leaf`: the configuration of a leaf node for a site of routers. */
 import * as z from 'zod';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../../messaging/text/words.js';
 import type { Access } from '../../../auth/access.js';
 import { type Deployment, inOperatorMode } from '../../../auth/deployment.js';
@@ -126,7 +126,7 @@ export const authLeafCommand = defineFolderCommand({
           ...(before === undefined
             ? []
             : [
-                `  once it runs from the new files: quorate auth leaf ${name} --drop-old${folderFlags(given).dirAndNats}`,
+                `  once it runs from the new files: quorate auth leaf ${shellOperands(name, ` --drop-old${folderFlags(given).dirAndNats}`)}`,
               ]),
         ].join('\n'),
       );

@@ -1,6 +1,8 @@
 /** `quorate auth revoke` and `quorate auth push`: take keys away, and bring the NATS servers up to date. */
+
 import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { plural } from '../../../../messaging/text/words.js';
 import { type Access, flagsOf } from '../../../auth/access.js';
 import {
@@ -118,7 +120,8 @@ function report(
   const isIncomplete = isUntold && isOperatorMode(access.deployment);
   const seen = isIncomplete && applied.seen === true ? null : applied.seen;
   const code = exitCodeOf(access, { ...applied, seen });
-  const again = `quorate auth revoke ${role} ${name}${flagsOf(access).dirAndNats}`;
+  const again = (options = ''): string =>
+    `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
   if (out.json) {
     out.printJson({ role, name, ...applied, seen, model: isUntold ? 'not-told' : marked });
     return code;
@@ -129,8 +132,8 @@ function report(
     again,
   });
   const repair = isIncomplete
-    ? `When they answer: ${again}`
-    : `quorate model update router ${name} --set disabled=true`;
+    ? `When they answer: ${again()}`
+    : `quorate model update router ${shellOperands(name, ' --set disabled=true')}`;
   const lines = [
     isIncomplete ? pending(out, `router ${name} may still have a valid key, which only the controllers know`) : first,
     ...rest,

@@ -1,10 +1,12 @@
 /** Replaces the key of a controller. Wherever that is possible, the controller moves to its new key before the old one ends. */
+
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { ok } from '../../../../messaging/finding.js';
 import { fileIdOf } from '../../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { readTextFile } from '../../../../messaging/text/text-file.js';
 import { type Access, flagsOf, keyPathOf } from '../../../auth/access.js';
 import { keyLossFindings, reloadFindings } from '../../../auth/controller-checks.js';
@@ -42,7 +44,7 @@ const readAgain = (access: Access): Access => ({ ...access, deployment: access.s
 function lossFindings(access: Access, id: string, facts: ControllerFacts): readonly Finding[] {
   const { deployment } = access;
   const rotate = (flag: string): string =>
-    `\`quorate auth rotate controller ${id} ${flag}${flagsOf(access).dirAndNats}\``;
+    `\`quorate auth rotate controller ${shellOperands(id, ` ${flag}${flagsOf(access).dirAndNats}`)}\``;
   const remedy =
     known(deployment, 'controller', id).previousKey === null
       ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`

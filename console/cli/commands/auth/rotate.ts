@@ -1,6 +1,8 @@
 /** `quorate auth rotate`: replaces a key. */
+
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { type Access, flagsOf, keyPathOf } from '../../../auth/access.js';
 import { identityOf, isOperatorMode, known } from '../../../auth/deployment.js';
 import type { Applied } from '../../../auth/effect.js';
@@ -83,12 +85,13 @@ function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSetting
   const identity = known(access.deployment, role, name);
   if (dropOld || (isOperator && role === 'controller') || existsSync(keyPathOf(access, identity))) return;
   const { dirAndNats } = flagsOf(access);
+  const level = identity.access === undefined ? '' : ` --access ${identity.access}`;
   const again =
     role === 'router'
-      ? `quorate auth enrol router ${name}`
-      : `quorate auth add ${role} ${name}${identity.access === undefined ? '' : ` --access ${identity.access}`}`;
+      ? `quorate auth enrol router ${shellOperands(name, dirAndNats)}`
+      : `quorate auth add ${role} ${shellOperands(name, `${level}${dirAndNats}`)}`;
   throw new QuorateError('not-found', `the seed of ${role} ${name} is not here: its key was made elsewhere`, {
-    remedy: `Revoke it, and let it in again: \`quorate auth revoke ${role} ${name}${dirAndNats}\`, \`${again}${dirAndNats}\`.`,
+    remedy: `Revoke it, and let it in again: \`quorate auth revoke ${role} ${shellOperands(name, dirAndNats)}\`, \`${again}\`.`,
   });
 }
 
@@ -121,7 +124,9 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
     [
       ...(isPushed ? appliedLines(out, access, applied, outcome) : [done(out, hasNew)]),
       ...operationLines(applied),
-      ...(keepOld ? [`  then: quorate auth rotate ${who} --drop-old${flagsOf(access).dirAndNats}`] : []),
+      ...(keepOld
+        ? [`  then: quorate auth rotate ${role} ${shellOperands(name, ` --drop-old${flagsOf(access).dirAndNats}`)}`]
+        : []),
     ].join('\n'),
   );
   return code;

@@ -8,7 +8,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../../messaging/text/shell-word.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { isReadOnly } from '../../../read-only.js';
 import { clientSettings, setting } from '../../config/common.js';
@@ -124,7 +124,7 @@ async function chooseController(client: ApiClient, cluster: string, wanted: stri
       : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
   if ((row.record?.status.protocol.max ?? 0) < sinceOf('snapshot.open'))
     throw new QuorateError('unsupported-version', `${row.id} runs an older version, which cannot send snapshots`, {
-      remedy: `Upgrade it, or run \`quorate snapshot create --node ${shellWord(row.id)}\` and copy the file from its host.`,
+      remedy: `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
     });
   return row.id;
 }

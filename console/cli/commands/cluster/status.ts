@@ -86,7 +86,7 @@ function shown(
   const { out } = context;
   const controllers = [...facts.nodes.values()].map((record) => record.status);
   const rejections = { rejecting: rejectingRouters(facts), entities };
-  const found = withRejections(judged.reasons, rejections, (change) => followUp(context, `model undo ${change}`));
+  const found = withRejections(judged.reasons, rejections, (change) => followUp(context, 'model undo', change));
   const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,
     change: undefined,
@@ -116,9 +116,9 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
 
 /** The command that matches the key which the console offers for this reason. */
 function remedyOf(context: CommandContext, { code, remedy, operation, resumable }: Reason): string {
-  if (code === 'operation-running') return `${remedy}  ${followUp(context, `operations watch ${operation}`)}`;
+  if (code === 'operation-running') return `${remedy}  ${followUp(context, 'operations watch', operation ?? 'ID')}`;
   if (code === 'operation-failed')
-    return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'} ${operation}`)}`;
+    return `${remedy}  ${followUp(context, `operations ${resumable === true ? 'resume' : 'show'}`, operation ?? 'ID')}`;
   return remedy;
 }
 

@@ -5,6 +5,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import type { MemberRow } from '../../../../messaging/health/members.js';
 import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
+import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, onOff } from '../../config/setting.js';
@@ -91,7 +92,7 @@ export const verifyCommand = defineCommand({
         remedy:
           agreeing.length === 0
             ? undefined
-            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create --node ${differing[0]}\`. Then start a blank controller under a new id, NEW, and let it take that place: ${listed(differing.map((id) => `\`quorate members replace ${id} NEW\``))}.`,
+            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and let it take that place: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
       });
     });
   },

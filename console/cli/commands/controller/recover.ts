@@ -1,4 +1,5 @@
 /** `quorate recover`: continues the cluster with one survivor after the quorum was lost for good. */
+
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import type { ApiClient } from '../../../../messaging/api-client.js';
@@ -7,6 +8,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../presentation/format.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import {
@@ -181,7 +183,7 @@ async function recoveredBy(client: ApiClient, requestId: string): Promise<string
 
 /** A command that can be pasted. */
 function commandFor({ node, removed }: Survivor): string {
-  return `quorate recover ${node}${removed ? ' --from-removed' : ''}`;
+  return `quorate recover ${shellOperands(node, removed ? ' --from-removed' : '')}`;
 }
 
 function choose(view: RecoveryView, wanted: string | undefined): Survivor {

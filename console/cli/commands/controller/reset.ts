@@ -2,7 +2,7 @@
 import { basename, resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
 import { dataDirectorySetting, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
@@ -156,11 +156,13 @@ function warningsOf(directory: string, found: Contents): readonly string[] {
       return [
         found.voters === 1
           ? `${node} is the only voter. Without it, only snapshots and backups of the cluster remain.`
-          : `${node} is one of ${found.voters} voters. If it was not removed since, it still counts for the quorum: \`quorate members remove ${node}\`.`,
+          : `${node} is one of ${found.voters} voters. If it was not removed since, it still counts for the quorum: \`quorate members remove ${shellOperands(node)}\`.`,
       ];
     case 'learner':
     case 'joining':
-      return [`Unless ${node} was removed, remove it from its cluster: \`quorate members remove ${node}\`.`];
+      return [
+        `Unless ${node} was removed, remove it from its cluster: \`quorate members remove ${shellOperands(node)}\`.`,
+      ];
     case 'standalone':
       return ['It holds the only copy of its model, unless there is a snapshot.'];
     case 'unknown':

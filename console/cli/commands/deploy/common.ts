@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption, shellWord } from '../../../../messaging/text/shell-word.js';
 import { folderFlags } from '../../../auth/folder-flags.js';
 import { isUnicast } from '../../../auth/host.js';
 import type { AuthStore } from '../../../auth/store.js';
@@ -21,7 +21,7 @@ export function refuseForeignContext({ env }: Environment, store: AuthStore, clu
   const known = readContexts(contextsPath(env)).byName[cluster];
   if (known === undefined || isOfStore(known, store)) return;
   throw new QuorateError('already-exists', `there is a context ${cluster} already, with other keys`, {
-    remedy: `Choose another name, or remove it first: \`quorate context remove ${cluster}\`.`,
+    remedy: `Choose another name, or remove it first: \`quorate context remove ${shellOperands(cluster)}\`.`,
   });
 }
 
@@ -41,10 +41,10 @@ export function keepContext(
   const caFile = known['tls.caFile'];
   if (typeof caFile === 'string' && !existsSync(caFile))
     out.warn(
-      `the context ${cluster} names ${caFile}, which does not exist. If the folder was moved: \`quorate context remove ${cluster}\`, and \`quorate deploy plan${folderFlags(store).dir}\``,
+      `the context ${cluster} names ${caFile}, which does not exist. If the folder was moved: \`quorate context remove ${shellOperands(cluster)}\`, and \`quorate deploy plan${folderFlags(store).dir}\``,
     );
   const current = storeContext(path, cluster, isOfStore(known, store) ? { ...known, nats: servers } : known);
-  return current === cluster ? '' : ` --context ${cluster}`;
+  return current === cluster ? '' : ` ${shellOption('context', cluster)}`;
 }
 
 /** @throws QuorateError `usage` if the hosts of a cluster could not reach each other at these addresses. */

@@ -1,10 +1,12 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
+import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
 import { accessTo, flagsOf, isDetour } from '../../../auth/access.js';
 import { serversOf } from '../../../auth/deployment.js';
 import { testedSentence } from '../../../auth/effect.js';
@@ -107,7 +109,7 @@ export const deployAddCommand = defineFolderCommand({
       await adoptPlan(store, plan, Date.now());
       if ((await writeBundle(store, plan, host, Date.now())) === null)
         throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
-          remedy: `Run \`quorate deploy remove ${host.id}${folderFlags(store).dir}\`, and add the host again.`,
+          remedy: `Run \`quorate deploy remove ${shellOperands(host.id, folderFlags(store).dir)}\`, and add the host again.`,
         });
     }
     const what = `the bundle of ${host.id}${host.replaces === undefined ? '' : `, which replaces ${host.replaces}`}`;
@@ -139,7 +141,7 @@ async function refuseBeforeWaiting(context: CommandContext, given: Given, store:
   const members = await memberIds(context, given);
   if (host.replaces !== undefined && !members.includes(host.replaces) && !members.includes(host.id))
     throw new QuorateError('not-a-member', `${host.replaces} is not a member of the cluster`, {
-      remedy: `Run \`quorate deploy remove ${host.replaces}${folderFlags(store).dir}\`, and add the new host without --replaces.`,
+      remedy: `Run \`quorate deploy remove ${shellOperands(host.replaces, folderFlags(store).dir)}\`, and add the new host without --replaces.`,
     });
 }
 
@@ -148,7 +150,7 @@ function refuseOtherCluster(context: CommandContext, given: Given, store: AuthSt
   if (given.cluster !== cluster)
     throw usageError(
       `${store.directory} holds the cluster ${cluster}, but the command would run${inTarget(context)}`,
-      `Give --context ${cluster}.`,
+      `Give ${shellOption('context', cluster)}.`,
     );
 }
 
@@ -185,7 +187,7 @@ async function join(
   }
   if ((await memberIds(context, given)).includes(host.replaces))
     throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} still is one too`, {
-      remedy: `Run \`quorate deploy remove ${host.replaces}${folderFlags(store).dir}\`.`,
+      remedy: `Run \`quorate deploy remove ${shellOperands(host.replaces, folderFlags(store).dir)}\`.`,
     });
   return retire(context, given, store, host.replaces);
 }
@@ -222,7 +224,8 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested, tlsFirst: given.tlsFirst };
   // The operator has confirmed the removal, which is no permission to override a check of the revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
-  const revokeCommand = `quorate auth revoke controller ${id}${flagsOf(access).dirAndNats}`;
+  const revokeCommand = (options = ''): string =>
+    `quorate auth revoke controller ${shellOperands(id, `${flagsOf(access).dirAndNats}${options}`)}`;
   const plan = { ...(await planRevocation(context, access, id)), overriddenBy: revokeCommand };
   const revoked = await takeKey(context, access, confirmed, plan, async (guarded) => {
     // The revocation must not wait for the NATS server of this host.

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
 import { identityOf, serversOf, wasRevoked } from '../../../auth/deployment.js';
 import { FolderError, folderFlags } from '../../../auth/folder-flags.js';
 import { hostSchema } from '../../../auth/host.js';
@@ -153,7 +153,9 @@ function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
     ...replacing.map(({ id, replaces }) => `${replaces} gets no new bundle, because ${id} is to replace it`),
     ...(size < 3 ? [`a cluster of ${plural(size, 'controller')} survives no failure; three survive one`] : []),
     ...(size > 3 && size % 2 === 0 ? [`${size} controllers survive no more failures than ${size - 1}`] : []),
-    ...leaving.map((id) => `before you apply it, run \`quorate members remove ${id}\`: a deleted pod keeps its vote`),
+    ...leaving.map(
+      (id) => `before you apply it, run \`quorate members remove ${shellOperands(id)}\`: a deleted pod keeps its vote`,
+    ),
   ];
 }
 
@@ -263,7 +265,7 @@ async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryR
   }
   const lines = hosts.flatMap(({ id, address, bundle }) =>
     bundle === null
-      ? [`  # The key of ${id} is revoked: quorate deploy remove ${id}${folderFlags(store).dir}`]
+      ? [`  # The key of ${id} is revoked: quorate deploy remove ${shellOperands(id, folderFlags(store).dir)}`]
       : installLines(address, bundle),
   );
   const servers = serversOf({ hosts: addresses, port: defaultPort });

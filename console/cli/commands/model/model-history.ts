@@ -6,7 +6,7 @@ import { formatPosition, type Position, parsePosition } from '../../../../messag
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/schemas/model.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { formatTime } from '../../../presentation/format.js';
 import { changeText, fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
@@ -118,7 +118,7 @@ export const modelDiffCommand = defineCommand({
           'not-found',
           `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
           {
-            remedy: `See what it was after: \`quorate model history ${kind} ${shellWord(ref)} --json\`.`,
+            remedy: `See what it was after: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
           },
         );
       if (out.json) return out.printJson({ change: found, fields });
@@ -177,7 +177,7 @@ async function findChange(
 }
 
 function notKeptRemedy(kind: string, ref: string, forgotten: Position): string {
-  return `List its changes: \`quorate model history ${kind} ${shellWord(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
+  return `List its changes: \`quorate model history ${kind} ${shellOperands(ref)}\`. Changes up to ${formatPosition(forgotten)} are not kept.`;
 }
 
 function indexOf(change: string): number {

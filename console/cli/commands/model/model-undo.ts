@@ -90,7 +90,7 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
   if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';
   const { out } = context;
   const at = formatPosition(position);
-  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: ${followUp(context, `model undo ${at}`)}`)}`;
+  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: ${followUp(context, 'model undo', at)}`)}`;
 }
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;

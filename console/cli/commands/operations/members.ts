@@ -2,6 +2,7 @@
 
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
@@ -88,7 +89,10 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
   const lines = [...memberLines(out, view, members)];
   if (out.format === 'name') return { json, lines };
   if (blank.length > 0)
-    lines.push('', `Blank, may join: ${listed(blank)}  ${out.style('dim', `quorate members join ${blank[0]}`)}`);
+    lines.push(
+      '',
+      `Blank, may join: ${listed(blank)}  ${out.style('dim', `quorate members join ${shellOperands(blank.slice(0, 1))}`)}`,
+    );
   const others = outside.filter((row) => !blank.includes(row.id));
   if (others.length > 0)
     lines.push('', `Not members: ${others.map((row) => `${row.id} (${memberStanding(row).text})`).join(', ')}`);

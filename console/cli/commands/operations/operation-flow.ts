@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
 import { plural } from '../../../presentation/format.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
@@ -125,7 +125,7 @@ export function detached(context: CommandContext, operation: OperationView): Exi
   const { out } = context;
   if (out.json) out.printJson(operation);
   else out.print(operation.id);
-  out.note(`It runs on the controllers: ${followUp(context, `operations watch ${operation.id}`)}`);
+  out.note(`It runs on the controllers: ${followUp(context, 'operations watch', operation.id)}`);
   return 0;
 }
 
@@ -170,7 +170,7 @@ export async function followOperation(
     printer.end();
   }
   if (signal.aborted && !isFinished(latest)) {
-    out.note(`The operation continues: ${followUp(context, `operations watch ${first.id}`)}`);
+    out.note(`The operation continues: ${followUp(context, 'operations watch', first.id)}`);
     return 130;
   }
   return await finish(context, client, latest, goal);
@@ -180,7 +180,7 @@ function lostSight(context: CommandContext, { code, message }: QuorateError, id:
   return QuorateError.fromWire({
     code,
     message: `the outcome of the operation ${id} is not known: ${message}`,
-    remedy: `It continues as soon as the cluster has a leader. Check \`quorate status\`, then \`${followUp(context, `operations watch ${id}`)}\`.`,
+    remedy: `It continues as soon as the cluster has a leader. Check \`quorate status\`, then \`${followUp(context, 'operations watch', id)}\`.`,
     details: { operation: id, mayBeDone: true },
   });
 }
@@ -201,7 +201,7 @@ async function finish(
   }
   if (operation.error !== null) throw QuorateError.fromWire(operation.error);
   throw new QuorateError('operation-failed', `the operation ${operation.id} ended as ${operation.state}`, {
-    remedy: `See its steps: \`${followUp(context, `operations show ${operation.id}`)}\`.`,
+    remedy: `See its steps: \`${followUp(context, 'operations show', operation.id)}\`.`,
   });
 }
 
@@ -226,12 +226,13 @@ async function afterwards(
       const members = (await client.collectStatus(collectMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);
       if (backup === undefined) return [];
-      return [`To undo it: ${followUp(context, `restore ${shellWord(name)} --node ${backup.node}`)}`];
+      const options = ` ${shellOption('node', backup.node)}${context.target?.flags ?? ''}`;
+      return [`To undo it: quorate restore ${shellOperands(name, options)}`];
     }
     case 'migrate': {
       const blank = (await client.collectStatus(collectMs)).filter(({ state }) => state === 'blank');
       const ids = blank.map(({ node }) => node).toSorted();
-      return ids.map((node) => `${node} can join: ${followUp(context, `members join ${node}`)}`);
+      return ids.map((node) => `${node} can join: ${followUp(context, 'members join', node)}`);
     }
     default:
       return [];

@@ -1,4 +1,5 @@
 /** `quorate restore`: replaces the model with that of a snapshot file, which is sent to the leader first. */
+
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
@@ -9,6 +10,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { uploadChunkBytesMax } from '../../../../messaging/schemas/api.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { shellOption } from '../../../../messaging/text/shell-word.js';
 import { stagingOf } from '../../../presentation/snapshots.js';
 import { clientSettings, defaultCluster, setting, understoodSetting } from '../../config/common.js';
 import { anyText, onOff, text } from '../../config/setting.js';
@@ -112,7 +114,7 @@ function refuseUnconfirmed(given: {
   readonly understood: string | undefined;
   readonly cluster: string;
 }): void {
-  const inScript = `--yes --i-understand ${given.cluster}`;
+  const inScript = `--yes ${shellOption('i-understand', given.cluster)}`;
   if (given.understood !== undefined && given.understood !== given.cluster) {
     throw new QuorateError(
       'not-confirmed',

@@ -1,10 +1,12 @@
 /** `quorate routers retire`: removes a router for good: its key, its entity, and the controllers' memory of it. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../../messaging/text/words.js';
 import { type Access, accessTo, flagsOf, isDetour } from '../../../auth/access.js';
 import { hasToken, identityOf } from '../../../auth/deployment.js';
@@ -132,7 +134,7 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
       : fail(
           'not-referenced',
           `Policies refer to it: ${listed([...referring.slice(0, 3), ...more])}.`,
-          `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${id}${access === null ? '' : flagsOf(access).dirAndNats}\`.`,
+          `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${shellOperands(id, access === null ? '' : flagsOf(access).dirAndNats)}\`.`,
         ),
     presence?.online === true
       ? warn('not-online', 'It is online.', access === null ? 'Stop it first, or it returns.' : 'It will be cut off.')
@@ -178,7 +180,8 @@ async function retire(
   const outcome = {
     done: `router ${id} is retired`,
     pending: `router ${id} is disabled, and stays in the model until every server has its revocation`,
-    again: `quorate routers retire ${id}${access === null ? '' : flagsOf(access).dirAndNats}`,
+    again: (options = '') =>
+      `quorate routers retire ${shellOperands(id, `${access === null ? '' : flagsOf(access).dirAndNats}${options}`)}`,
   };
   if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied });
   else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));
