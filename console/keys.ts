@@ -275,6 +275,11 @@ export function keyFor({ bindings: given }: Keymap, action: Action): string {
   return keyLabel(given.find((each) => each.action === action)?.keys[0] ?? '');
 }
 
+/** How to type a command of the palette, whose key is `paletteKey`: `:join n4`, or `ctrl-p join n4`. */
+export function commandHint(paletteKey: string, command: string): string {
+  return /^[^\p{L}\p{N}]?$/u.test(paletteKey) ? `${paletteKey}${command}` : `${paletteKey} ${command}`;
+}
+
 /** The first key of each action in the nearest of the contexts, as shown to the operator. */
 export function keysIn({ bindings: given }: Keymap, where: readonly KeyContext[], actions: readonly Action[]): string {
   const nearest = where.flatMap((context) => given.filter((each) => each.context === context));

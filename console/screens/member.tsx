@@ -49,7 +49,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     ...(record === null ? [] : ageSpans(viewport, record.heardAt, null)),
   ];
   const title = headingSpans({ title: row.id, info, width });
-  const reasons = healthOf(facts).reasons.filter((reason) => reason.node === row.id);
+  const reasons = healthOf(facts, viewport.keyOf('palette')).reasons.filter((reason) => reason.node === row.id);
   const attention = reasons.flatMap((reason) => [
     ...sentenceLines(
       glyphs[reason.level],

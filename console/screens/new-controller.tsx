@@ -2,12 +2,13 @@
 
 import { leaderOf, mayJoin, membersOf } from '../../messaging/health/members.js';
 import { shellOption } from '../../messaging/text/shell-word.js';
+import { commandHint } from '../keys.js';
 import { startCommand } from '../presentation/start-command.js';
 import type { Facts } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
-import { useViewport } from './components/viewport.js';
+import { useViewport, type Viewport } from './components/viewport.js';
 import { sentenceLines, TextScreen } from './text.js';
 
 interface NewControllerProps {
@@ -17,9 +18,10 @@ interface NewControllerProps {
 }
 
 export function NewController({ facts, replaces }: NewControllerProps) {
-  const { width } = useViewport();
+  const viewport = useViewport();
+  const { width } = viewport;
   const title = headingSpans({ title: replaces === null ? 'Add a controller' : `Replace ${replaces}`, width });
-  return <TextScreen lines={[title, ...stepLines(facts, replaces, width)]} />;
+  return <TextScreen lines={[title, ...stepLines(facts, replaces, viewport)]} />;
 }
 
 /** The command for a cluster that was set up by hand, with the connection that the leader uses. */
@@ -35,7 +37,7 @@ function startByHand(facts: Facts): string {
 }
 
 /** The console cannot start a process on another machine, so it shows the commands. */
-function stepLines(facts: Facts, replaces: string | null, width: number): readonly Spans[] {
+function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
   const rows = membersOf(facts);
   const blank = rows.filter(mayJoin);
   const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
@@ -56,7 +58,7 @@ function stepLines(facts: Facts, replaces: string | null, width: number): readon
     ),
     ...command(startByHand(facts)),
     ...text(replaces === null ? 'When it appears below, join it:' : `When it appears below, replace ${replaces}:`),
-    ...command(replaces === null ? `:join ${id}` : `:replace ${replaces} ${id}`),
+    ...command(commandHint(keyOf('palette'), replaces === null ? `join ${id}` : `replace ${replaces} ${id}`)),
     [],
     ...(blank.length === 0
       ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')

@@ -1,6 +1,6 @@
 /** Overlays on a screen: help, palette and menus. */
 import { Box } from 'ink';
-import { contextTitles, type KeyContext, type Keymap, keyLabel } from '../keys.js';
+import { commandHint, contextTitles, type KeyContext, type Keymap, keyLabel } from '../keys.js';
 import { cells, fitted, wrap } from '../presentation/text.js';
 import { type Command, shownTitle } from '../state/commands/command.js';
 import { screenTitles } from '../state/input/navigation.js';
@@ -29,9 +29,10 @@ export function Help({ keymap, screen, contexts, top }: HelpProps) {
     info: [{ text: 'Keys on this screen', tone: 'dim' }],
     width: columns,
   });
+  const examples = ['join n4', 'remove n3', 'transfer n2'].map((command) => commandHint(keyOf('palette'), command));
   const intro = sentenceLines(
     ' ',
-    `No single key changes the cluster. Start a change with a command (:join n4, :remove n3, :transfer n2) or from the actions of a controller (${keyOf('actions')}). It shows its checks first, and asks you to type a confirmation.`,
+    `No single key changes the cluster. Start a change with a command (${examples.join(', ')}) or from the actions of a controller (${keyOf('actions')}). It shows its checks first, and asks you to type a confirmation.`,
     columns,
     'dim',
   );

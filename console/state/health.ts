@@ -3,14 +3,15 @@ import type { RemedyCommands } from '../../messaging/health/commands.js';
 import { type Health, judgeHealth } from '../../messaging/health/judge.js';
 import type { ClusterFacts } from '../../messaging/health/members.js';
 
-const paletteCommands: RemedyCommands = {
-  join: (id) => `:join ${id}`,
-  remove: (id) => `:remove ${id}`,
-  replace: (id, blank) => `:replace ${id} ${blank}`,
-  migrate: (id) => `:migrate ${id}`,
-  offlineRouters: ':routers offline',
-};
+import { commandHint } from '../keys.js';
 
-export function healthOf(facts: ClusterFacts): Health {
-  return judgeHealth(facts, paletteCommands);
+export function healthOf(facts: ClusterFacts, paletteKey: string): Health {
+  const commands: RemedyCommands = {
+    join: (id) => commandHint(paletteKey, `join ${id}`),
+    remove: (id) => commandHint(paletteKey, `remove ${id}`),
+    replace: (id, blank) => commandHint(paletteKey, `replace ${id} ${blank}`),
+    migrate: (id) => commandHint(paletteKey, `migrate ${id}`),
+    offlineRouters: commandHint(paletteKey, 'routers offline'),
+  };
+  return judgeHealth(facts, commands);
 }

@@ -5,6 +5,7 @@
 
 import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { WorkflowParameters } from '../../../messaging/index.js';
+import { commandHint, keyFor } from '../../keys.js';
 import type { State } from '../state.js';
 
 export interface Offer {
@@ -41,9 +42,9 @@ export function barredBy(state: State): string | null {
 }
 
 /** The reason why this operator may change nothing, whatever the state of the cluster; null if there is none. */
-export function withheldBy({ readOnly, locked, operator }: State): string | null {
+export function withheldBy({ readOnly, locked, operator, keymap }: State): string | null {
   if (readOnly) return `${operator} has read-only access`;
-  return locked ? 'the console is locked; :unlock first' : null;
+  return locked ? `the console is locked; ${commandHint(keyFor(keymap, 'palette'), 'unlock')} first` : null;
 }
 
 /** A standalone controller accepts changes without a leader. */

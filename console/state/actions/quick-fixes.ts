@@ -2,6 +2,7 @@
 
 import { mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
+import { commandHint, keyFor } from '../../keys.js';
 import { withOperation } from '../../presentation/operation-reasons.js';
 import { rejectingRouters, withRejections } from '../../presentation/rejections.js';
 import { healthOf } from '../health.js';
@@ -21,10 +22,11 @@ export const quickFixesMax = 9;
 
 /** Reasons from the cluster's health, changes that routers reject, and operations that are running or have failed. */
 export function reasonsOf(state: State): readonly Reason[] {
-  const { reasons } = healthOf(state);
+  const paletteKey = keyFor(state.keymap, 'palette');
+  const { reasons } = healthOf(state, paletteKey);
   if (!state.connection.up) return reasons;
   const rejections = { rejecting: rejectingRouters(state), entities: state.rejections.entities };
-  const found = withRejections(reasons, rejections, (change) => `:undo ${change}`);
+  const found = withRejections(reasons, rejections, (change) => commandHint(paletteKey, `undo ${change}`));
   return withOperation(found, operationsOf(state)[0], state.now);
 }
 

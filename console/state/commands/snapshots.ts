@@ -1,6 +1,8 @@
 /** Commands that take, verify and restore snapshots. */
+
 import { type MemberRow, membersOf } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
+import { commandHint, keyFor } from '../../keys.js';
 import { formatBytes } from '../../presentation/format.js';
 import { barredBy, withheldBy } from '../actions/offers.js';
 import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
@@ -16,7 +18,8 @@ export function snapshotCommands(state: State): readonly Command[] {
 }
 
 export function openSnapshotActions(state: State, id: string | undefined): Step<State> {
-  if (id === undefined) return flashed(state, 'info', 'There is no snapshot here. :snapshot creates one.');
+  const create = commandHint(keyFor(state.keymap, 'palette'), 'snapshot');
+  if (id === undefined) return flashed(state, 'info', `There is no snapshot here. ${create} creates one.`);
   return openMenu(state, id, [
     { digit: 1, command: `verify ${id}` },
     { digit: 2, command: `restore ${id}` },

@@ -1,5 +1,5 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
-import { type Action, keyFor } from '../../keys.js';
+import { type Action, commandHint, keyFor } from '../../keys.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
@@ -85,7 +85,7 @@ function inPalette(
     case 'back':
       return [withView(state, { overlay: null }), []];
     case 'enter': {
-      if (chosen === undefined) return flashed(state, 'info', noCommand(overlay.input.text));
+      if (chosen === undefined) return flashed(state, 'info', noCommand(state, overlay.input.text));
       const history = [...state.view.history.filter((each) => each !== chosen.id), chosen.id].slice(-historyMax);
       const [done, effects] = runCommand(withView(state, { history }), chosen);
       return [done, [{ type: 'remember', history }, ...effects]];
@@ -105,9 +105,9 @@ function inPalette(
   }
 }
 
-function noCommand(text: string): string {
+function noCommand({ keymap }: State, text: string): string {
   return /^\s*(edit|delete|changes)\b/iu.test(text)
-    ? 'Select the entity first: :model lists them.'
+    ? `Select the entity first: ${commandHint(keyFor(keymap, 'palette'), 'model')} lists them.`
     : `There is no command "${text}".`;
 }
 

@@ -7,7 +7,7 @@ import { keepersOf, type MemberRow, membersOf } from '../../../messaging/health/
 import type { Incident } from '../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { keyFor } from '../../keys.js';
+import { commandHint, keyFor } from '../../keys.js';
 import { backupColumns } from '../../presentation/columns/backups.js';
 import { changeColumns } from '../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../presentation/columns/column.js';
@@ -194,7 +194,7 @@ export const tables = {
     empty: (state: State) =>
       state.snapshots.readAt === null
         ? 'Asking the controllers ...'
-        : 'No controller has a snapshot. :snapshot creates one.',
+        : `No controller has a snapshot. ${commandHint(keyFor(state.keymap, 'palette'), 'snapshot')} creates one.`,
   } satisfies Table<SnapshotRow>,
   contexts: {
     rows: (state: State) => state.contexts.rows,
