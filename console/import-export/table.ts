@@ -277,11 +277,11 @@ class Table {
     const type = typeOfField(field);
     if (type === 'texts') return text.split(/[\s,;|]+/).filter((each) => each !== '');
     // Thousands and decimals are written with opposite signs in different countries.
-    if (type === 'number' && /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/.test(text))
+    if (type === 'number' && /^[+-]?0*[1-9]\d{0,2}[.,]\d{3}$/.test(text))
       this.#refuse(
         line,
         `${field} is "${text}", which is ambiguous: the separator may mark thousands or decimals`,
-        `Write it without a separator: ${text.replace(/[.,]/, '')} or ${Number(text.replace(',', '.'))}.`,
+        `Write it without a separator: ${Number(text.replace(/[.,]/, ''))} or ${Number(text.replace(',', '.'))}.`,
       );
     if (type === 'number' && /^\d{1,3}(?:[\s'’]\d{3})+$/.test(text)) return Number(text.replaceAll(/\D/g, ''));
     if (type === 'number' && /^\d+,0+$/.test(text)) return Number.parseInt(text, 10);

@@ -86,6 +86,8 @@ test('a row that makes no sense is refused with its line', (t) => {
   t.regex(refused('kind,name\nrouter,a,b'), /"b" has no column/);
   t.regex(refused('kind,id,name\nrouter,a b,c'), /"a b" cannot be the id of a router/);
   t.regex(refused('a,b\n1,2'), /has no header/);
+  for (const cost of ['01.000', '001,000', '+01.000'])
+    t.regex(refused(`name;cost\na;${cost}`, 'router'), /line 2: cost .* ambiguous.* 1000 or 1\./);
   t.regex(refused('name;cost\na;1.000', 'router'), /line 2: cost is "1.000", which is ambiguous.* 1000 or 1\./);
   t.regex(refused('name,cost\na,"12,000"', 'router'), /line 2: cost is "12,000", which is ambiguous/);
   t.regex(refused('name,cost\na,1\n\ncost,name,disabled\n2,b,no', 'router'), /line 4: .* a second header/);
