@@ -49,14 +49,19 @@ export function refuseUnnamed(
   what: string,
   word?: string,
 ): void {
-  if (word !== undefined && understood !== undefined && understood !== word)
-    throw new QuorateError('not-confirmed', `the name to confirm is ${word}, not ${understood}; nothing was changed`, {
-      remedy: `To continue with ${word}, give ${namedInScript(word)}.`,
-    });
+  if (word !== undefined) refuseWrongName(understood, word);
   if (yes && understood === undefined)
     throw new QuorateError('not-confirmed', `--yes alone does not ${what}`, {
       remedy: `Give ${namedInScript(word)}; --dry-run shows what would happen.`,
     });
+}
+
+/** @throws QuorateError `not-confirmed` if `--i-understand` was given with another name than `word`. */
+export function refuseWrongName(understood: string | undefined, word: string): void {
+  if (understood === undefined || understood === word) return;
+  throw new QuorateError('not-confirmed', `the name to confirm is ${word}, not ${understood}; nothing was changed`, {
+    remedy: `To continue with ${word}, give ${namedInScript(word)}.`,
+  });
 }
 
 /** Returns the operator's answer; empty if the question was interrupted. */

@@ -127,6 +127,9 @@ test.serial('policies of a file with posture checks need a confirmation that nam
   const policy = { name: 'guarded', type: 'Dial', semantic: 'AnyOf', identityRoles: ['#all'], postureCheckRoles: [] };
   const file = ziti({ servicePolicies: [policy], postureChecks: [{ name: 'mfa' }] });
   t.regex((await run('import FILE --dry-run', file)).stdout, /may grant more access than before/);
+  const misnamed = await run('import FILE --yes --i-understand wrong --dry-run', file);
+  t.is(misnamed.code, 1);
+  t.regex(misnamed.stderr, /the name to confirm is without-posture-checks, not wrong/);
   const refused = await run('import FILE --yes', file);
   t.is(refused.code, 1);
   t.regex(refused.stderr, /lose their posture checks.*\n.*--yes --i-understand without-posture-checks/);

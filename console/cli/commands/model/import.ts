@@ -23,7 +23,7 @@ import { clean } from '../../../presentation/text.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
-import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
@@ -94,6 +94,7 @@ export const importCommand = defineCommand({
         if (out.json) out.printJson(planJson(source, plan));
         else out.print([...lines, '', 'Nothing was changed.', ...inScript].join('\n'));
         if (missing !== null) throw missing;
+        if (widensAccess) refuseWrongName(given.understood, withoutPostureChecks);
         if (plan.refused.length > 0) throw wouldBeRefused(plan.refused);
         return 0;
       }
