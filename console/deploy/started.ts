@@ -7,6 +7,7 @@ import { openConnection } from '../../messaging/nats/connection.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { subjectsOf } from '../../messaging/subjects.js';
+import { hasLogField } from '../../messaging/text/log-line.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { logOf, stopped, unitState, withLog } from './system.js';
@@ -119,7 +120,8 @@ export function controllerFinding(
 export async function awaitRouter(id: string, patience: Patience): Promise<Finding> {
   const unit = at.units.router;
   const state = unitState(unit);
-  const isLive = (): true | undefined => /the model has \d+ entities/.test(logOf(state, 1_000)) || undefined;
+  const lines = (): readonly string[] => logOf(state, 1_000).split('\n');
+  const isLive = (): true | undefined => lines().some((line) => hasLogField(line, 'phase', 'live')) || undefined;
   const isOld = Date.now() - state.startedAt > patience.timeoutMs;
   if (isOld && state.isActive)
     return ok('router', `router ${id} runs; \`quorate routers\` shows whether it is in sync`);

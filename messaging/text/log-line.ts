@@ -32,6 +32,15 @@ export function logLine({ at, level, message, by, fields }: LogEntry, format: Lo
   return rest === '' ? `${start}\n` : `${start} ${paint(grey, rest)}\n`;
 }
 
+/** Whether a line of {@link logLine}, in JSON or as text, has a field with this value, which must be one word. */
+export function hasLogField(line: string, name: string, value: string): boolean {
+  try {
+    return JSON.parse(line)[name] === value;
+  } catch {
+    return line.trimEnd().split(' ').includes(`${name}=${value}`);
+  }
+}
+
 const grey = 90;
 const colours: Readonly<Record<LogLevel, number>> = { debug: grey, info: 36, warn: 33, error: 31 };
 

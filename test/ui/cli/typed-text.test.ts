@@ -10,7 +10,7 @@ import { parseYaml } from '../../../console/typed-yaml.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { kinds } from '../../../messaging/kinds/index.js';
 import { documentFields, specFields } from '../../../messaging/schemas/model.js';
-import { logLine } from '../../../messaging/text/log-line.js';
+import { hasLogField, logLine } from '../../../messaging/text/log-line.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 
 test('an entity in YAML or JSON', (t) => {
@@ -160,6 +160,16 @@ test('a log entry is one line that does not control a terminal, and has no secre
       t.notRegex(line, /hunter2/);
       if (format === 'json') t.notThrows(() => JSON.parse(line));
     }
+});
+
+test('a field of a log line is found in JSON and in text, whatever the message says', (t) => {
+  for (const format of ['json', 'text'] as const) {
+    const lineIn = (phase: string): string =>
+      logLine({ at: 0, level: 'info', message: 'not live', by: {}, fields: { index: 3, phase } }, format);
+    t.true(hasLogField(lineIn('live'), 'phase', 'live'));
+    t.false(hasLogField(lineIn('lively'), 'phase', 'live'));
+  }
+  t.false(hasLogField('Started quorate-router.service.', 'phase', 'live'));
 });
 
 test('a shell reads a quoted word as it was', (t) => {
