@@ -46,7 +46,8 @@ test('every workflow can be tried, scripted and left alone; what cannot be taken
 });
 
 test('every command that changes something takes --yes, and every list takes --watch', (t) => {
-  const changing = /^(?:context (?!list)|auth (?!list|serve)|router enrol|reset|recover)/;
+  const changing =
+    /^(?:context (?!list)|auth (?!list|serve)|router enrol|reset|recover|demo|export|snapshot save|support-bundle)/;
   const lists = /(?:^| )list$|^(?:members|operations|routers|incidents|model history)$/;
   for (const command of commands) {
     const name = command.path.join(' ');

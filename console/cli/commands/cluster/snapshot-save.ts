@@ -11,7 +11,7 @@ import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
 import { shellOption } from '../../../../messaging/text/shell-word.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { isReadOnly } from '../../../read-only.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { anyText, onOff } from '../../config/setting.js';
 import { ProgressLine } from '../../output/progress.js';
 import { argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
@@ -36,6 +36,7 @@ export const snapshotSaveCommand = defineCommand({
   settings: {
     node: nodeSetting('The controller that writes it', 'the leader'),
     force: setting({ flag: 'force', group: 'Options', describe: 'Replace FILE if it exists', schema: onOff }),
+    yes: yesSetting,
     ...clientSettings,
   },
   examples: [

@@ -16,7 +16,7 @@ import type { QuorateEvent } from '../../../../messaging/schemas/events.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, path, repeated } from '../../config/setting.js';
 import { type ArchivedFile, tarOf } from '../../output/tar.js';
 import { type CommandContext, defineCommand } from '../command.js';
@@ -65,6 +65,7 @@ export const supportBundleCommand = defineCommand({
       describe: 'Include this log of a controller, router or nats-server (of a large one, the last 8 MiB)',
       schema: repeated(path),
     }),
+    yes: yesSetting,
     ...clientSettings,
   },
   examples: [

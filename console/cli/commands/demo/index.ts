@@ -3,7 +3,7 @@
 import { findNatsServer } from '../../../../messaging/testing/programs.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
 import { packageRoot } from '../../../place.js';
-import { setting } from '../../config/common.js';
+import { setting, yesSetting } from '../../config/common.js';
 import { integer, onOff, path, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
 import { consoleSettings } from '../console.js';
@@ -61,6 +61,7 @@ const settings = {
   theme: { ...consoleSettings.theme, key: undefined },
   noMouse: { ...consoleSettings.noMouse, key: undefined },
   keys: { ...consoleSettings.keys, key: undefined },
+  yes: yesSetting,
 } as const;
 type Given = SettingValues<typeof settings>;
 

@@ -8,7 +8,7 @@ import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../
 import { readModel } from '../../../import-export/read-model.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
-import { clientSettings, setting } from '../../config/common.js';
+import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { choice, path } from '../../config/setting.js';
 import type { Io } from '../../output/output.js';
 import { writeAll } from '../../output/process-streams.js';
@@ -42,6 +42,7 @@ export const exportCommand = defineCommand({
       defaultText: 'by the extension of the file, else json',
       schema: choice(['json', 'yaml', 'csv']).optional(),
     }),
+    yes: yesSetting,
     ...clientSettings,
   },
   examples: [
