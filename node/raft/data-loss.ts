@@ -210,8 +210,9 @@ export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] 
 }
 
 /** The required log end of a recovering follower, once the entry that names it is committed. */
-export function owedBy({ log }: MemberState, { mending }: Progress): Pick<Heartbeat, 'owed'> {
-  return mending !== undefined && log.commit >= mending.index ? { owed: mending } : {};
+export function owedBy({ log }: MemberState, { recovery }: Progress): Pick<Heartbeat, 'owed'> {
+  const isCommitted = recovery !== undefined && log.commit >= recovery.index;
+  return isCommitted ? { owed: { life: recovery.incarnation, index: recovery.index } } : {};
 }
 
 /** Takes the required log end that the leader names: an entry committed without this member, during this incarnation. */

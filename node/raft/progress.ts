@@ -40,7 +40,7 @@ export class Progress {
   /** Whether the member was offered a snapshot, and has not reached the commit index since. */
   isCatchingUp = false;
   /** Set while the member is recovering in this incarnation: the entry that it must hold, which is committed without its help. */
-  mending: { readonly life: number; readonly index: Index } | undefined;
+  recovery: { readonly incarnation: number; readonly index: Index } | undefined;
   /** The last round of reads that it has confirmed. */
   readRound = 0;
   readonly inflights: Inflights;

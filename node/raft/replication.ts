@@ -179,7 +179,7 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
   const progress = lead.progress.get(message.from);
   if (!progress || message.from === s.id) return;
   progress.heard();
-  mend(s, progress, message);
+  assistRecovery(s, progress, message);
   progress.probeSent = false;
   progress.full = message.full === true;
   // Heartbeats use another connection than entries, so a follower without new entries to acknowledge is tested from time to
@@ -197,14 +197,18 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
 }
 
 /** Handles a heartbeat reply of a recovering member: appends an entry that will be committed without its help. */
-function mend(s: MemberState, progress: Progress, { isDoubtful: isRecovering, incarnation = 0 }: HeartbeatReply): void {
+function assistRecovery(
+  s: MemberState,
+  progress: Progress,
+  { isDoubtful: isRecovering, incarnation = 0 }: HeartbeatReply,
+): void {
   if (isRecovering !== true) {
-    progress.mending = undefined;
+    progress.recovery = undefined;
     return;
   }
-  if (progress.mending?.life === incarnation || !s.hasRoom || s.lead?.transfer) return;
+  if (progress.recovery?.incarnation === incarnation || !s.hasRoom || s.lead?.transfer) return;
   if (progress.match > 0) progress.forget(progress.match + 1);
-  progress.mending = { life: incarnation, index: appendToOwnLog(s, [{ type: 'empty' }]) };
+  progress.recovery = { incarnation, index: appendToOwnLog(s, [{ type: 'empty' }]) };
 }
 
 /**

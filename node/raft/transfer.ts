@@ -130,7 +130,7 @@ export function quorumActive(s: MemberState, lead: LeaderState): boolean {
   const active = (id: NodeId) => {
     const progress = lead.progress.get(id);
     if (id === s.id || progress === undefined) return id === s.id;
-    return (progress.recentlyActive || progress.silentTicks < s.checkpointTicks) && progress.mending === undefined;
+    return (progress.recentlyActive || progress.silentTicks < s.checkpointTicks) && progress.recovery === undefined;
   };
   return jointVote(voters, votersOutgoing, active) === 'won';
 }

@@ -29,8 +29,8 @@ import { Controller } from './controller/index.js';
 import { createLog, type Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
-import { type Beginning, decideBeginning } from './start/decide-beginning.js';
 import { returnHome } from './start/preferred-nats-server.js';
+import { decideStartMode, type StartMode } from './start/start-mode.js';
 
 export { timingOf } from '../member/timing.js';
 export type { ControllerConfig } from './config.js';
@@ -103,7 +103,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
   // Lock first, so that the directory cannot change between inspection and opening.
   const lock = lockDirectory(config.dataDirectory);
   try {
-    const { how, ignored } = decideBeginning(config);
+    const { how, ignored } = decideStartMode(config);
     for (const setting of ignored)
       log.warn('setting-ignored', 'a setting has no effect, because the data directory is not blank', { setting });
     // Open the HTTP server before storage and connections, so that it can report what a waiting controller waits for.
@@ -123,7 +123,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
 async function open(
   surroundings: Surroundings,
   lock: DirectoryLock,
-  how: Beginning,
+  how: StartMode,
   ignoredSettings: readonly string[],
 ): Promise<RunningController> {
   const { config } = surroundings;
@@ -146,7 +146,7 @@ async function open(
 async function start(
   { config, log, logLevels, observer }: Surroundings,
   storage: DirectoryStorage,
-  how: Beginning,
+  how: StartMode,
   ignoredSettings: readonly string[],
 ): Promise<RunningController> {
   const { min, max } = config.protocol ?? supportedVersions;

@@ -31,7 +31,7 @@ import { type DirectoryLock, lockDirectory, lockFileName } from './directory/loc
 import { backupsFolderName, modelFileName, raftFileName, restoreFolderName } from './directory/names.js';
 import { OpenFiles } from './directory/open-files.js';
 import { finishReset } from './directory/reset.js';
-import { dropDamagedTail, markCopyAsRecovering } from './log/lost-past.js';
+import { dropDamagedTail, markCopyAsRecovering } from './log/data-loss.js';
 import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
 import { type PreparedHash, prepareInThread } from './model/hash-model.js';
 import { SqliteModelStore } from './model/model-store.js';

@@ -62,7 +62,7 @@ export interface HandlerParts {
   readonly recentMetrics: RecentMetrics;
   readonly downloads: SnapshotDownloads;
   readonly bootstrapper: Pick<Bootstrapper, 'overruleSigns'>;
-  readonly watches: Pick<Watches, 'lostPast'>;
+  readonly watches: Pick<Watches, 'dataLoss'>;
 }
 
 /** Rows searched in one piece, which takes some milliseconds, with a filter too. */
@@ -258,7 +258,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       return {};
     },
 
-    'loss.acknowledge': (_params, { from }) => ({ acknowledged: parts.watches.lostPast.acknowledge(from) }),
+    'loss.acknowledge': (_params, { from }) => ({ acknowledged: parts.watches.dataLoss.acknowledge(from) }),
 
     'key.get': () => ownKey.describe(),
     'key.create': () => ownKey.create(),

@@ -8,7 +8,7 @@ import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/text/shell-word.js';
 import type { Member } from '../../member/member.js';
-import { dropDamagedTail } from '../../storage/log/lost-past.js';
+import { dropDamagedTail } from '../../storage/log/data-loss.js';
 import { answerPeer } from '../api/peers.js';
 import { type Context, type ControllerOptions, createContext } from '../context/index.js';
 import type { ControllerState } from '../context/state.js';
@@ -17,7 +17,6 @@ import type { ConnectionName, ControllerFacts } from '../observe/index.js';
 import type { StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import type { ClusterPlan } from '../start/cluster-plan.js';
-import type { Beginning } from '../start/decide-beginning.js';
 import {
   beginCluster,
   beginOnSnapshot,
@@ -26,8 +25,9 @@ import {
   listenIfAlone,
   refuseToBeTwin,
 } from '../start/initialize.js';
+import type { StartMode } from '../start/start-mode.js';
+import { reuseOf } from '../watch/data-loss.js';
 import type { Watches } from '../watch/index.js';
-import { reuseOf } from '../watch/lost-past.js';
 import type { Services } from './services.js';
 import { createParts, type Parts } from './wiring.js';
 
@@ -67,7 +67,7 @@ export class Controller {
   }
 
   /** Begins to serve. @throws QuorateError `cluster-exists`, `id-in-use` */
-  async start(how: Beginning): Promise<void> {
+  async start(how: StartMode): Promise<void> {
     await refuseToBeTwin(this.#context);
     const limits = new SenderLimits({ ...peerLimits, now: () => this.#context.clock.monotonicMs() });
     this.#context.transport.answer(async (from, verb, body) => {
@@ -172,7 +172,7 @@ export class Controller {
   /** Marks nothing on disk: a directory that was only moved or hidden is intact when it is put back. */
   #liveWithoutFiles(found: string): void {
     this.#stopMember();
-    this.#watches.lostPast.stop();
+    this.#watches.dataLoss.stop();
     this.#watches.directory.reportLoss(found);
     this.#status.now();
   }
@@ -203,7 +203,7 @@ export class Controller {
         error: toQuorateError(error).message,
       });
     }
-    this.#watches.lostPast.outOfService(failure);
+    this.#watches.dataLoss.outOfService(failure);
     this.#status.now();
   }
 
@@ -280,7 +280,7 @@ export class Controller {
       if (toQuorateError(error).code !== 'damaged') throw error;
       return this.failed(error);
     }
-    this.#watches.lostPast.watchLostEntries(member);
+    this.#watches.dataLoss.watchLostEntries(member);
     member.start();
     this.#services.start();
   }
@@ -317,7 +317,7 @@ export class Controller {
     this.#context.events.restart(index);
     if (this.#state.now === 'blank') {
       this.#state.now = 'member';
-      if (this.#replica.member !== undefined) this.#watches.lostPast.watchLostEntries(this.#replica.member);
+      if (this.#replica.member !== undefined) this.#watches.dataLoss.watchLostEntries(this.#replica.member);
       this.#services.start();
     }
     this.#services.refresh();
@@ -339,7 +339,7 @@ export class Controller {
     if (this.#state.isLeftBehind || this.#state.now === 'stopping') return;
     this.#leave();
     this.#replica.member?.stop();
-    this.#watches.lostPast.leftBehind(by, logTimeline);
+    this.#watches.dataLoss.leftBehind(by, logTimeline);
   }
 
   #leave(): void {

@@ -12,11 +12,11 @@ import { createTimeline } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { ControllerConfig } from '../config.js';
 import type { Context } from '../context/index.js';
-import { idTakenOver } from '../watch/lost-past.js';
+import { idTakenOver } from '../watch/data-loss.js';
 import { isServed } from '../watch/rival-clusters.js';
 import type { Bootstrapper } from './bootstrap-expect.js';
 import { type ClusterPlan, isUnused } from './cluster-plan.js';
-import { inspectForRestore, stateFromFile } from './restore-beginning.js';
+import { inspectForRestore, stateFromFile } from './initialize-from-snapshot.js';
 
 /** Asks other controllers that want to begin a cluster. */
 type Founders = Pick<Bootstrapper, 'agreeToBeginAlone'>;

@@ -21,7 +21,7 @@ import {
 import { inspectSnapshot } from '../../storage/snapshots/inspect.js';
 import type { Requester } from '../../workflows/engine/control.js';
 import { listenForOthers } from './initialize.js';
-import { refuseUnusable, stateFromFile } from './restore-beginning.js';
+import { refuseUnusable, stateFromFile } from './initialize-from-snapshot.js';
 
 export interface OfflineRestore {
   readonly directory: string;

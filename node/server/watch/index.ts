@@ -8,9 +8,9 @@ import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Context } from '../context/index.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
+import { DataLossWatch, idTakenOver } from './data-loss.js';
 import { DiskNews } from './disk.js';
 import { LogExtents } from './log-extent.js';
-import { idTakenOver, LostPast } from './lost-past.js';
 import { ModelKeeper } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
 import { RivalClusters } from './rival-clusters.js';
@@ -23,7 +23,7 @@ import { VersionWatch } from './versions.js';
 export class Watches {
   readonly board: StatusBoard;
   readonly credentials: CredentialTrial;
-  readonly lostPast: LostPast;
+  readonly dataLoss: DataLossWatch;
   readonly disk: DiskNews;
   readonly directory: DataDirectoryWatch;
   readonly logExtents: LogExtents;
@@ -42,7 +42,7 @@ export class Watches {
     this.subscriptions = new SubscriptionWatch(context);
     this.disk = new DiskNews(context);
     this.directory = new DataDirectoryWatch(context);
-    this.lostPast = new LostPast(context);
+    this.dataLoss = new DataLossWatch(context);
     this.rivals = new RivalClusters(context);
     this.board = new StatusBoard(context, { senders: this.senders });
     this.logExtents = new LogExtents(context, { board: this.board });

@@ -107,26 +107,26 @@ export class StatusBoard {
       !hasEnded &&
       status.incarnation <= entry.status.incarnation &&
       status.startedAt <= entry.status.startedAt &&
-      !isSameLife(status, entry.status)
+      !isSameIncarnation(status, entry.status)
     ) {
       this.#heard.set(status.node, { ...entry, strays: entry.strays + 1, strayAtMs: now });
       return;
     }
-    const sameLife = held !== undefined && isSameLife(status, held);
-    if (held !== undefined && sameLife && status.sequence < held.sequence) return;
+    const sameIncarnation = held !== undefined && isSameIncarnation(status, held);
+    if (held !== undefined && sameIncarnation && status.sequence < held.sequence) return;
     // Two processes may each be the later one by one of the two measures.
-    const isDoubtful =
+    const isOrderUnclear =
       held !== undefined &&
       !hasEnded &&
-      !sameLife &&
+      !sameIncarnation &&
       status.incarnation > held.incarnation !== status.startedAt > held.startedAt;
-    const strayAtMs = isDoubtful ? now : (entry?.strayAtMs ?? Number.NEGATIVE_INFINITY);
+    const strayAtMs = isOrderUnclear ? now : (entry?.strayAtMs ?? Number.NEGATIVE_INFINITY);
     const strays = now - strayAtMs > endedAfterMs ? 0 : (entry?.strays ?? 0);
     this.#heard.delete(status.node);
     this.#heard.set(status.node, {
       status,
       heardAtMs: now,
-      strays: sameLife || isDoubtful ? strays + (isDoubtful ? 1 : 0) : 0,
+      strays: sameIncarnation || isOrderUnclear ? strays + (isOrderUnclear ? 1 : 0) : 0,
       strayAtMs,
     });
     if (this.#heard.size > controllersMax) this.#heard.delete(this.#heard.keys().next().value ?? '');
@@ -167,6 +167,6 @@ export class StatusBoard {
   }
 }
 
-function isSameLife(one: NodeStatus, other: NodeStatus): boolean {
+function isSameIncarnation(one: NodeStatus, other: NodeStatus): boolean {
   return one.incarnation === other.incarnation && one.startedAt === other.startedAt;
 }

@@ -17,8 +17,8 @@ import { otherLogOf } from '../../../node/member/transport/other-log.js';
 import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import type { Message, NodeId, Role, Term } from '../../../node/raft/types.js';
 import type { OperationService } from '../../../node/server/operations/index.js';
-import { LostPast } from '../../../node/server/watch/lost-past.js';
-import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log/lost-past.js';
+import { DataLossWatch } from '../../../node/server/watch/data-loss.js';
+import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log/data-loss.js';
 import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
 import { fakeContext } from '../../support/context.js';
 import { type Random, seededRandom } from '../../support/random.js';
@@ -50,7 +50,7 @@ interface Process {
   readonly server: SnapshotServer;
   readonly transport: Transport;
   readonly clock: Clock;
-  readonly lostPast: LostPast;
+  readonly dataLoss: DataLossWatch;
   readonly office: Office | undefined;
 }
 
@@ -283,7 +283,7 @@ export class SimulatedController {
       },
       every: (intervalMs, call) => this.#tick(number, intervalMs, call),
     };
-    const lostPast = new LostPast(
+    const dataLoss = new DataLossWatch(
       fakeContext({
         nodeId: this.id,
         dataDirectory: '',
@@ -299,7 +299,7 @@ export class SimulatedController {
       server: new this.build.SnapshotServer(storage),
       transport,
       clock,
-      lostPast,
+      dataLoss,
       office,
     };
     return this.#process;
@@ -389,7 +389,7 @@ export class SimulatedController {
     }
     this.standing = 'running';
     this.log.checker.started(this.disk, watched);
-    process.lostPast.watchLostEntries(member);
+    process.dataLoss.watchLostEntries(member);
     member.start();
   }
 
@@ -531,7 +531,7 @@ export class SimulatedController {
     this.#world.soon(() => this.inProcess(process.number, () => this.#liveWithDamage(process, error)));
   }
 
-  #liveWithDamage({ lostPast, storage }: Process, error: QuorateError): void {
+  #liveWithDamage({ dataLoss, storage }: Process, error: QuorateError): void {
     try {
       if (dropDamagedTail(storage, error)) {
         this.#world.cover('disk: damaged entries dropped');
@@ -540,7 +540,7 @@ export class SimulatedController {
     } catch (failure) {
       if (failure instanceof PowerLoss) return;
     }
-    lostPast.outOfService(error);
+    dataLoss.outOfService(error);
     this.#world.cover('role: out of service');
     this.crash('kill');
     // The supervisor starts the controller again, and that start is refused.
@@ -569,7 +569,7 @@ export class SimulatedController {
     const process = this.#process;
     if (process === undefined || this.isLeftBehind) return;
     this.#world.cover('recovery: left behind, and knows it');
-    process.lostPast.leftBehind(by, logTimeline);
+    process.dataLoss.leftBehind(by, logTimeline);
     this.knowsRemoved = true;
     this.endMember('left behind');
     this.office?.changed();

@@ -139,7 +139,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'copied directory trusted',
-    file: 'node/storage/log/lost-past.js',
+    file: 'node/storage/log/data-loss.js',
     find: 'raft.persist({ requiredLogEnd: unknownLogEnd });',
     replace: ';',
     why: 'An older copy votes with those who do not know better.',
@@ -164,7 +164,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'required log end named too early',
     file: raft('data-loss'),
-    find: 'log.commit >= mending.index',
+    find: 'log.commit >= recovery.index',
     replace: 'true',
     why: 'A member counts again before the others have what keeps forgotten votes from deciding.',
     profile: 'core',
@@ -701,7 +701,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'left behind, and recorded as only removed',
-    file: 'node/server/watch/lost-past.js',
+    file: 'node/server/watch/data-loss.js',
     find: 'markRemoved({ by, index, leftBehindBy })',
     replace: 'markRemoved({ by, index })',
     why: 'A member that a recovery left behind, and that starts again, helps the others of its log to elect.',

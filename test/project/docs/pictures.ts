@@ -78,7 +78,7 @@ export async function takePictures(): Promise<void> {
     await take(terminal, 'leader-killed', killed);
     await terminal.sendKeys('7');
     await terminal.waitForText('worst first', patienceMs);
-    await take(terminal, 'attention', 'What needs attention, with the keys that mend it');
+    await take(terminal, 'attention', 'What needs attention, with the keys that fix it');
     await terminal.type('0/incident');
     await terminal.waitForText('was elected; writes waited', patienceMs);
     await terminal.sendKeys('Enter');

@@ -10,7 +10,7 @@ import { Controller } from '../../../../node/server/controller/index.js';
 import { createLog } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
 import { connectionNames } from '../../../../node/server/observe/index.js';
-import { decideBeginning } from '../../../../node/server/start/decide-beginning.js';
+import { decideStartMode } from '../../../../node/server/start/start-mode.js';
 import { writeMarkNames } from '../../../../node/storage/directory/write-mark.js';
 import {
   type BackupFolder,
@@ -179,7 +179,7 @@ export class Machine {
     const { time, bus, trace, violate } = this.#site;
     mkdirSync(this.dataDirectory, { recursive: true });
     const lock = lockDirectory(this.dataDirectory);
-    const { how, ignored } = decideBeginning(config);
+    const { how, ignored } = decideStartMode(config);
     const storage = openStorage({
       directory: this.dataDirectory,
       lock,

@@ -4,7 +4,7 @@ import { decideStart, type StartAction } from '../../member/start/decide-start.j
 import { inspectDirectory } from '../../storage/index.js';
 import type { ControllerConfig } from '../config.js';
 
-export type Beginning =
+export type StartMode =
   | 'blank'
   | 'bootstrap'
   | 'restore'
@@ -17,7 +17,7 @@ export type Beginning =
  * The caller holds the lock of the directory. `ignored`: settings that have no effect on this directory.
  * @throws QuorateError where the start-up table refuses to start.
  */
-export function decideBeginning(config: ControllerConfig): { how: Beginning; ignored: readonly string[] } {
+export function decideStartMode(config: ControllerConfig): { how: StartMode; ignored: readonly string[] } {
   const outcome = decideStart(inspectDirectory(config.dataDirectory, { lockedByUs: true }), {
     clusterName: config.cluster,
     nodeId: config.nodeId,
@@ -30,7 +30,7 @@ export function decideBeginning(config: ControllerConfig): { how: Beginning; ign
   return { how: beginningOf(outcome.outcome), ignored: outcome.ignored };
 }
 
-function beginningOf(action: StartAction): Beginning {
+function beginningOf(action: StartAction): StartMode {
   switch (action) {
     case 'start-blank':
       return 'blank';

@@ -1,5 +1,5 @@
 /**
- * Reports a member whose log cannot be trusted, and takes it out of service where no leader can mend the log. Dropped
+ * Reports a member whose log cannot be trusted, and takes it out of service where no leader can repair the log. Dropped
  * entries, an older copy and an emptied disk are repaired automatically (`node/raft/data-loss.ts`). A log that a recovery left
  * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
  */
@@ -48,7 +48,7 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
   );
 }
 
-export class LostPast {
+export class DataLossWatch {
   readonly #context: Context;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;

@@ -6,7 +6,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { writeWhenRoom } from '../../../node/member/disk/full-disk.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { LostPast } from '../../../node/server/watch/lost-past.js';
+import { DataLossWatch } from '../../../node/server/watch/data-loss.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 import { fakeContext } from '../../support/context.js';
@@ -26,7 +26,7 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
       },
     },
   });
-  new LostPast(context).outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
+  new DataLossWatch(context).outOfService(new QuorateError('damaged', 'Entry 3 of the log is damaged.'));
   return context.alarms.list()[0]?.remedy ?? '';
 }
 
