@@ -13,8 +13,6 @@ export class Progress {
   state: ProgressState = 'probe';
   /** The highest entry that is durable on the member and known to match the leader's log. */
   match: Index = 0;
-  /** The incarnation of the member that acknowledged `match`, if incarnations are counted. */
-  matchIncarnation: number | undefined;
   /** The next entry to send. */
   next: Index;
   learner: boolean;
@@ -94,10 +92,9 @@ export class Progress {
   }
 
   /** The member holds all entries up to `index`. Returns false if the leader knew that already. */
-  acknowledge(index: Index, incarnation?: number): boolean {
+  acknowledge(index: Index): boolean {
     if (index <= this.match) return false;
     this.match = index;
-    this.matchIncarnation = incarnation;
     this.probeSent = false;
     this.next = Math.max(this.next, index + 1);
     this.inflights.freeUpTo(index);
@@ -122,7 +119,6 @@ export class Progress {
    */
   forget(next: Index): void {
     this.match = 0;
-    this.matchIncarnation = undefined;
     this.#enter('probe', next);
   }
 

@@ -138,7 +138,7 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
   }
   // A follower cannot hold more of this term's log than its leader, so the message is false.
   if (message.index > s.log.lastIndex) return;
-  const news = progress.acknowledge(message.index, message.incarnation);
+  const news = progress.acknowledge(message.index);
   if (news || progress.match === s.log.lastIndex) progress.stalledTicks = 0;
   if (progress.match >= s.log.commit) progress.isCatchingUp = false;
   switch (progress.state) {
@@ -165,13 +165,14 @@ function handleLostEntries(s: MemberState, progress: Progress, message: AppendRe
   // If our log begins after the last place that both logs can share, this makes the leader offer a snapshot.
   const isShared = (s.log.term(agreeAtMost) ?? 0) <= message.hintTerm;
   const next = isShared ? agreeAtMost + 1 : agreeAtMost;
-  // A member loses entries only between two incarnations, so a report that contradicts its own incarnation was overtaken.
-  const holdsMatch = message.incarnation !== undefined && message.incarnation === progress.matchIncarnation;
-  if (holdsMatch && next <= progress.match) return;
+  // While acknowledgements advance, a report that contradicts them was overtaken. After a real loss they stop, and the member
+  // repeats its report.
+  const contradictsMatch = next <= progress.match;
+  if (contradictsMatch && progress.stalledTicks < s.limits.heartbeatTicks) return;
   // A repeated answer may not cause another append, or each would cause one more for ever. The next heartbeat probes again.
   const isOld = progress.state === 'probe' && next <= progress.next;
-  if (holdsMatch) progress.becomeProbe(next);
-  else progress.forget(next);
+  if (contradictsMatch) progress.forget(next);
+  else progress.becomeProbe(next);
   progress.probeSent = isOld;
 }
 

@@ -179,20 +179,20 @@ test('an old refusal changes nothing', (t) => {
   t.deepEqual(lone.raft.status().progress, before);
 });
 
-/** A leader of 51 entries that sends one per append, and whose follower `b` has acknowledged ten in its second incarnation. */
+/** A leader of 51 entries that sends one per append, and whose follower `b` has just acknowledged ten. */
 function leaderOfLaggingFollower() {
   const limits = { appendBytesMax: 1, inflightMessagesMax: 16 };
-  const lone = new Lone({ limits, hasIncarnations: true }).lead();
+  const lone = new Lone({ limits }).lead();
   for (let i = 0; i < 50; i++) lone.raft.propose([bytes('entry')], `proposal ${i}`);
   const { term } = lone.raft;
-  const reply = { type: 'appendReply', term, incarnation: 2, hintTerm: term } as const;
+  const reply = { type: 'appendReply', term, hintTerm: term } as const;
   const appends = (sent: readonly Message[]) => sent.filter(appendsTo('b')).length;
   const acknowledge = (index: number) => appends(lone.hear({ ...reply, rejected: false, index, hintIndex: 0 }));
-  const reject = (index: number, hintIndex: number, incarnation = 2) =>
-    appends(lone.hear({ ...reply, incarnation, rejected: true, index, hintIndex }));
+  const reject = (index: number, hintIndex: number) =>
+    appends(lone.hear({ ...reply, rejected: true, index, hintIndex }));
   const match = () => lone.raft.status().progress.find(({ id }) => id === 'b')?.match;
   acknowledge(10);
-  return { acknowledge, reject, match };
+  return { raft: lone.raft, acknowledge, reject, match };
 }
 
 test('only an acknowledgement of new entries ends a probe: late ones cause no append', (t) => {
@@ -202,16 +202,17 @@ test('only an acknowledgement of new entries ends a probe: late ones cause no ap
   t.is(acknowledge(11), 16);
 });
 
-test('a report of lost entries takes back no acknowledgement of the same incarnation', (t) => {
+test('a report of lost entries takes back no acknowledgement that has just overtaken it', (t) => {
   const { acknowledge, reject, match } = leaderOfLaggingFollower();
   t.deepEqual([reject(0, 4), match()], [0, 10]);
   t.deepEqual([reject(0, 10), match()], [1, 10]);
   t.deepEqual([acknowledge(10), reject(0, 10)], [0, 0]);
 });
 
-test('a report of lost entries takes back the acknowledgements of an earlier incarnation', (t) => {
-  const { reject, match } = leaderOfLaggingFollower();
-  t.deepEqual([reject(0, 4, 3), match()], [1, 0]);
+test('a report of lost entries takes back acknowledgements that have not advanced for a heartbeat interval', (t) => {
+  const { raft, reject, match } = leaderOfLaggingFollower();
+  raft.tick();
+  t.deepEqual([reject(0, 4), match()], [1, 0]);
 });
 
 test('entries that the next leader replaces before they are written are not acknowledged to the last one', (t) => {
