@@ -357,6 +357,8 @@ export class Member implements Replica {
   }
 
   #takeReady(): void {
+    // A write may have failed earlier in this turn. Storing a later Ready would count the entries of that write as durable.
+    if (this.#stopped) return;
     const ready = this.core.ready();
     if (ready === undefined) {
       this.#inTurn = false;
@@ -371,7 +373,8 @@ export class Member implements Replica {
   #handle(ready: Ready): void {
     if (this.#fullDisk.isLogFull) return this.#goOnWithoutDisk(ready, () => this.#fullDisk.hold(ready));
     const { isBusy } = this.#background;
-    if (isBusy && ready.snapshot !== undefined) return this.#background.whenIdle(() => this.#handle(ready));
+    if (isBusy && ready.snapshot !== undefined)
+      return this.#background.whenIdle(() => this.#attempt(() => this.#handle(ready)));
     if (isBusy || this.#beginsInBackground(ready))
       return this.#goOnWithoutDisk(ready, () => this.#background.add(ready));
     if (!ready.mustSync && ready.snapshot === undefined) return this.#finishUnsynced(ready);
@@ -454,6 +457,7 @@ export class Member implements Replica {
       ready.requiredLogEnd !== undefined ||
       ready.pasts !== undefined;
     if (wantsDisk || ready.messagesAfterPersist.length > 0) storeLater();
+    if (this.#stopped) return;
     this.#applier.apply(ready);
     this.#settle(ready);
     this.#takeReady();

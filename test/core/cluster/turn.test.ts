@@ -12,8 +12,8 @@ import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 import { create } from './members.js';
 
 const compaction = { everyEntries: 10, keepEntries: 5 };
-/** Entries that are sent again come from the disk. */
-const limits = { tailBytesMax: 1 };
+/** Entries that are sent again come from the disk, and each Ready applies one entry. */
+const limits = { tailBytesMax: 1, committedBytesMax: 1 };
 
 class Cluster {
   /** The members' actions, in order. */
@@ -25,6 +25,8 @@ class Cluster {
   readonly away = new Set<NodeId>();
   /** Members whose syncs take 50 ms, and so move to the background. */
   readonly slow = new Set<NodeId>();
+  /** Members whose background writes fail with an I/O error. */
+  readonly broken = new Set<NodeId>();
   /** Background syncs that have not returned; calling one ends it. */
   readonly syncs: (() => void)[] = [];
   /** Chunks of snapshots are answered when this resolves. */
@@ -61,6 +63,7 @@ class Cluster {
     });
     const background: BackgroundSync = {
       persist: (batch) => {
+        if (this.broken.has(id)) throw new Error('EIO');
         storage.raft.persist(batch);
         return batch.entries?.length === 0 ? undefined : new Promise((resolve) => this.syncs.push(resolve));
       },
@@ -107,7 +110,8 @@ class Cluster {
         snapshotInstalled: () => undefined,
         compacted: () => undefined,
         failed: (error) => {
-          throw error;
+          if (!this.broken.has(id)) throw error;
+          this.done.push(`${id} fails`);
         },
       },
     });
@@ -133,6 +137,10 @@ class Cluster {
     };
   }
 
+  deliver(message: Message): void {
+    this.#receivers.get(message.to)?.(message);
+  }
+
   /** Runs turns until no member has work left. Delivers no messages. */
   runTurns(): void {
     for (let call = this.#turns.shift(); call !== undefined; call = this.#turns.shift()) call();
@@ -145,7 +153,7 @@ class Cluster {
       const messages = this.#network;
       this.#network = [];
       if (messages.length > 0) quiet = 0;
-      for (const message of messages) if (!this.away.has(message.to)) this.#receivers.get(message.to)?.(message);
+      for (const message of messages) if (!this.away.has(message.to)) this.deliver(message);
       await new Promise((resolve) => setImmediate(resolve));
     }
   }
@@ -230,6 +238,38 @@ test('a leader does not count its own entry before its slow sync has returned', 
   cluster.syncs.pop()?.();
   await cluster.settle();
   t.is(core.commit, before + 1);
+});
+
+test('a background write that fails ends the turn: its entries are not applied, although they are committed', async (t) => {
+  const cluster = await Cluster.start(['a', 'b']);
+  const { member, storage } = cluster.get('b');
+  cluster.slow.add('b');
+  await cluster.write(1);
+  cluster.away.add('b');
+  const { term } = member.core;
+  const last = storage.raft.lastIndex();
+  const append = async (index: number, commit: number): Promise<void> => {
+    const entries = [{ type: 'empty', term, index }] as const;
+    cluster.deliver({
+      type: 'append',
+      from: 'a',
+      to: 'b',
+      term,
+      prevIndex: index - 1,
+      prevTerm: term,
+      entries,
+      commit,
+    });
+    await cluster.settle();
+    cluster.syncs.pop()?.();
+    await cluster.settle();
+  };
+  await append(last + 1, last);
+  await append(last + 2, last);
+  cluster.broken.add('b');
+  await append(last + 3, last + 3);
+  t.true(cluster.done.includes('b fails'));
+  t.deepEqual([storage.raft.lastIndex(), member.appliedIndex], [last + 2, last]);
 });
 
 test('a transfer that outlasts many compactions needs one snapshot, and compaction goes on after it', async (t) => {
