@@ -392,10 +392,9 @@ export class Member implements Replica {
   }
 
   #store(ready: Ready): void {
-    const whenFull = (error: unknown): void => {
-      if (!isStorageFull(error)) return this.#fail(error);
-      this.#holdBack(ready);
-    };
+    // The member may have stopped while a snapshot was being installed.
+    const whenFull = (error: unknown): void =>
+      this.#attempt(() => (isStorageFull(error) ? this.#holdBack(ready) : this.#fail(error)));
     if (ready.snapshot !== undefined) {
       this.#applier.install(ready, ready.snapshot.index).then(() => this.#then(() => this.#finish(ready)), whenFull);
       return;

@@ -50,6 +50,7 @@ export class FullDisk {
   #attempts = 0;
   #told: Writable = { log: true, model: true };
   #cancel: (() => void) | undefined;
+  #isStopped = false;
 
   constructor(hooks: FullDiskHooks) {
     this.#hooks = hooks;
@@ -100,14 +101,16 @@ export class FullDisk {
     this.#tell();
   }
 
+  /** Nothing is written after this, not even by an attempt that is in progress. */
   stop(): void {
+    this.#isStopped = true;
     this.#cancel?.();
     this.#cancel = undefined;
   }
 
   #begin(): void {
     this.#tell();
-    if (this.#cancel !== undefined) return;
+    if (this.#cancel !== undefined || this.#isStopped) return;
     this.#attempts = 0;
     this.#schedule();
   }
@@ -143,7 +146,7 @@ export class FullDisk {
   }
 
   async #storeHeld(): Promise<void> {
-    while (this.#held !== undefined) {
+    while (this.#held !== undefined && !this.#isStopped) {
       const storing = this.#held;
       this.#storing = storing;
       this.#held = undefined;
@@ -162,7 +165,7 @@ export class FullDisk {
 
   #writeModel(): void {
     const { committedIndex, commitModel, modelIndex } = this.#hooks;
-    while (this.#modelFloor !== undefined) {
+    while (this.#modelFloor !== undefined && !this.#isStopped) {
       this.#gather();
       try {
         commitModel();

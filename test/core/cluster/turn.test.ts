@@ -1,5 +1,6 @@
 /** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
 import test from 'ava';
+import { QuorateError } from '../../../messaging/errors.js';
 import { Compaction, heldBytesMin } from '../../../node/member/disk/compaction.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
@@ -270,6 +271,26 @@ test('a background write that fails ends the turn: its entries are not applied, 
   await append(last + 3, last + 3);
   t.true(cluster.done.includes('b fails'));
   t.deepEqual([storage.raft.lastIndex(), member.appliedIndex], [last + 2, last]);
+});
+
+test('a member that stops while it installs a snapshot does not try again when the disk turns out to be full', async (t) => {
+  const cluster = await Cluster.start(['a', 'b', 'c']);
+  const { member, storage } = cluster.get('c');
+  cluster.away.add('c');
+  await cluster.write(40);
+  const installed = Promise.withResolvers<never>();
+  let attempts = 0;
+  storage.install = () => {
+    attempts += 1;
+    return installed.promise;
+  };
+  cluster.away.delete('c');
+  await cluster.tick(30);
+  t.is(attempts, 1);
+  member.stop();
+  installed.reject(new QuorateError('storage-full'));
+  await cluster.settle();
+  t.is(attempts, 1);
 });
 
 test('a transfer that outlasts many compactions needs one snapshot, and compaction goes on after it', async (t) => {
