@@ -76,6 +76,11 @@ test('--set: paths within the spec, values as YAML', (t) => {
   });
   t.throws(() => parseSets(['port']), { message: '--set: "port" has no value' });
   t.throws(() => parseSets(['a=[1']), { message: /not valid YAML/ });
+  for (const given of ['serviceRoles=["#web"] #db', 'cost=5 #000', 'data.colour=red #1'])
+    t.throws(() => parseSets([given]), { message: /YAML reads #\w+ as a comment/ });
+  t.deepEqual(parseSets(['data.a="red #1"', 'data.b=red#1', 'data.c=x: 1 # note\ny: 2']), {
+    data: { a: 'red #1', b: 'red#1', c: { x: 1, y: 2 } },
+  });
   t.throws(() => parseSets(['__proto__.x=1']), { message: /not a path/ });
 });
 

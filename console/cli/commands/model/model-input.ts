@@ -1,4 +1,5 @@
 /** Reads entities from flags, or from a YAML or JSON file. */
+import { Lexer } from 'yaml';
 import * as z from 'zod';
 import { isJsonMap } from '../../../../messaging/kinds/document.js';
 import { documentFields } from '../../../../messaging/schemas/model.js';
@@ -80,6 +81,17 @@ function itemsOf(value: string): readonly string[] {
 
 function parseValue(value: string, given: string, isData = false): unknown {
   if (value === '' || value.startsWith('#')) return value;
+  const parsed = parseAsYaml(value, given, isData);
+  // A comment in a flag is never meant as one. A value of several lines comes from a file, which may have comments.
+  const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
+  if (comment === undefined) return parsed;
+  throw usageError(
+    `--set: in "${given}", YAML reads ${comment} as a comment, not as a value`,
+    'Quote the text that contains it: --set \'key="red #1"\' or --set \'key=["#web", "#db"]\'.',
+  );
+}
+
+function parseAsYaml(value: string, given: string, isData: boolean): unknown {
   try {
     return parseYaml(value, { hasRoles: true, isData });
   } catch {
