@@ -4,7 +4,7 @@
  * performs no action: it names the action, or the reason to refuse and the command that solves the problem.
  */
 import type { ErrorCode } from '../../../messaging/errors.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 import { type DirectoryFacts, fitOf, fitValues } from '../../storage/directory/inspect.js';
 
 /** The wishes of the configuration and the command line. */
@@ -430,14 +430,16 @@ export function decideStart(facts: DirectoryFacts, wish: StartWish): StartOutcom
   const situation = situationOf(facts, wish);
   const rule = ruleFor(situation);
   if (typeof rule.outcome !== 'string') {
-    const fill = (text: string, as: (value: string) => string) => fillIn(text, facts, wish, as);
+    const fill = (text: string, as: Quoting) => fillIn(text, facts, wish, as);
     return {
       outcome: 'refuse',
       rule: rule.name,
       code: rule.outcome.code,
-      found: fill(rule.outcome.found, (value) => value),
+      found: fill(rule.outcome.found, (value, flag) => (flag === undefined ? value : `--${flag} ${value}`)),
       // Quote names for the shell, because operators paste the command.
-      remedy: fill(rule.outcome.remedy, shellWord),
+      remedy: fill(rule.outcome.remedy, (value, flag) =>
+        flag === undefined ? shellOperands(value) : shellOption(flag, value),
+      ),
     };
   }
   return {
@@ -521,7 +523,10 @@ function askedBy(wish: StartWish): readonly AskedFor[] {
   ];
 }
 
-function fillIn(text: string, facts: DirectoryFacts, wish: StartWish, as: (value: string) => string): string {
+/** Writes a value, together with its flag if the template has one before it. */
+type Quoting = (value: string, flag: string | undefined) => string;
+
+function fillIn(text: string, facts: DirectoryFacts, wish: StartWish, as: Quoting): string {
   const values: Readonly<Record<string, string>> = {
     directory: facts.directory,
     node: facts.raft.identity?.nodeId ?? wish.nodeId,
@@ -532,9 +537,9 @@ function fillIn(text: string, facts: DirectoryFacts, wish: StartWish, as: (value
       .join(', '),
     details: detailsOf(facts),
   };
-  return text.replace(/\{(\w+)\}/g, (whole, name: string) => {
+  return text.replace(/(?:--([\w-]+) )?\{(\w+)\}/g, (whole, flag: string | undefined, name: string) => {
     const value = values[name];
-    return value === undefined ? whole : as(value);
+    return value === undefined ? whole : as(value, flag);
   });
 }
 

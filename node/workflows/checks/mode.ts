@@ -1,5 +1,7 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
+
 import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
 import { plural } from '../../../messaging/text/words.js';
 import { type Facts, type ModeFacts, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
@@ -118,7 +120,7 @@ function routersUnderstand(indexType: IndexType): Check['answer'] {
     if (unnamed.length > 0)
       return fail(
         `${plural(unnamed.length, 'connected router')} ${unnamed.length === 1 ? 'does' : 'do'} not report support for ${indexType} indexes: ${unnamed.slice(0, namedMax).join(', ')}${more}`,
-        `Upgrade them, or leave them behind: --leave-behind ${unnamed.slice(0, namedMax).join(',')}. They are then refused until they are upgraded.`,
+        `Upgrade them, or leave them behind: ${shellOption('leave-behind', unnamed.slice(0, namedMax).join(','))}. They are then refused until they are upgraded.`,
       );
     if (unable.length > 0) return warn(`left behind and refused from now on: ${unable.join(', ')}`);
     if (routers.length === 0) return ok('no router is connected');

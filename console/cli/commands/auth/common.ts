@@ -1,7 +1,7 @@
 /** Settings and functions shared by the commands of `quorate auth`. */
 
 import * as z from 'zod';
-import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
 import { type Access, accessTo, flagsOf, keyPathOf } from '../../../auth/access.js';
 import {
   type Identity,
@@ -151,21 +151,17 @@ export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Ident
   const { store, deployment } = access;
   const isOperator = isOperatorMode(deployment);
   return [
-    ...(who.role === 'operator' ? ['--as', who.name] : []),
-    '--nats',
-    serversOf(deployment).join(','),
-    '--cluster',
-    deployment.cluster,
-    isOperator ? '--creds-file' : '--nkey-seed-file',
-    keyPathOf(access, who),
-    '--tls-ca',
-    store.authorityFile,
+    ...(who.role === 'operator' ? [shellOption('as', who.name)] : []),
+    shellOption('nats', serversOf(deployment).join(',')),
+    shellOption('cluster', deployment.cluster),
+    shellOption(isOperator ? 'creds-file' : 'nkey-seed-file', keyPathOf(access, who)),
+    shellOption('tls-ca', store.authorityFile),
     ...(access.tlsFirst === true ? ['--tls-first'] : []),
     // Any controller may become the leader, which enrols the routers.
-    ...(isOperator && who.role === 'controller' ? ['--router-signing-key-file', signingKeyFile(store, 'router')] : []),
-  ]
-    .map(shellWord)
-    .join(' ');
+    ...(isOperator && who.role === 'controller'
+      ? [shellOption('router-signing-key-file', signingKeyFile(store, 'router'))]
+      : []),
+  ].join(' ');
 }
 
 export function pending(out: Output, sentence: string): string {

@@ -8,7 +8,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
 import { listed } from '../../../presentation/format.js';
 import { refuseReadOnly } from '../../../read-only.js';
 import {
@@ -134,7 +134,7 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
       'better-survivor',
       `${listed(names)} ${names.length === 1 ? 'holds' : 'hold'} more than ${chosen.node}`,
       {
-        remedy: `Continue with the one that holds most: \`${commandFor(view.survivors[0] ?? chosen)}\`. To give up what they hold: --leave-behind ${names.join(',')}.`,
+        remedy: `Continue with the one that holds most: \`${commandFor(view.survivors[0] ?? chosen)}\`. To give up what they hold: ${shellOption('leave-behind', names.join(','))}.`,
       },
     );
   }
