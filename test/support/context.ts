@@ -21,6 +21,8 @@ export function clockAt(nowMs: () => number): Clock {
 export function fakeContext(given: Given<Context> = {}): Context {
   const { cluster = 'test' } = given;
   const clock = (given.clock ?? clockAt(() => 0)) as Clock;
+  const log = (given.log ?? createLog({ clock: clockAt(() => 0), level: 'error', write: ignore })) as Context['log'];
+  const events = { alarm: ignore, cluster: ignore, ...given.events };
   const defaults: Given<Context> = {
     cluster,
     nodeId: 'n1',
@@ -29,10 +31,10 @@ export function fakeContext(given: Given<Context> = {}): Context {
     protocol: supportedVersions,
     subjects: subjectsOf(cluster),
     clock,
-    log: createLog({ clock: clockAt(() => 0), level: 'error', write: ignore }),
-    events: { cluster: ignore },
+    log,
+    events,
     signals: new Signals(),
-    alarms: new Alarms(clock, ignore),
+    alarms: new Alarms(clock, ignore, { log, events }),
   };
   return { ...defaults, ...given } as Context;
 }

@@ -150,9 +150,10 @@ export class ScheduledBackups {
       if (this.#stopLooking === undefined) return false;
       const { code, message, remedy } = toQuorateError(error);
       this.#failure = { at, code, message };
-      log.error('backup-failed', 'a scheduled backup failed', { error: message });
       alarms.raise(failedKey, {
         code: failedKey,
+        summary: 'a scheduled backup failed',
+        fields: { error: message },
         severity: 'error',
         message: `the scheduled backup on ${nodeId} failed: ${message}`,
         remedy: `${remedy} The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create ${shellOption('node', nodeId)}\`.`,

@@ -42,8 +42,10 @@ export type AlarmCode = (typeof alarmCodes)[number];
  * An alarm raised by this controller. Alarms heard from others may have newer codes. If the code is also one of the log,
  * `summary` and `fields` make its line there; any other alarm is logged under the code `alarm`.
  */
-type RaisedAlarm = Omit<Alarm, 'since' | 'code'> &
-  (
+type RaisedAlarm = Omit<Alarm, 'since' | 'code'> & {
+  /** A cluster event with the alarm's message, published beside the alert when the alarm begins. `about` is a controller. */
+  readonly event?: { readonly type: string; readonly about: string } | undefined;
+} & (
     | { readonly code: AlarmCode; readonly summary?: undefined; readonly fields?: undefined }
     | { readonly code: AlarmCode & (WarningCode | FailureCode); readonly summary: string; readonly fields?: LogFields }
   );
@@ -51,7 +53,7 @@ type RaisedAlarm = Omit<Alarm, 'since' | 'code'> &
 /** Where alarms are reported besides the status. */
 export interface AlarmOutlets {
   readonly log: Pick<Log, 'warn' | 'coded'>;
-  readonly events: Pick<EventPublisher, 'alarm'>;
+  readonly events: Pick<EventPublisher, 'alarm' | 'cluster'>;
 }
 
 /** Bound on alarms; nobody would read more. */
@@ -71,7 +73,7 @@ export class Alarms {
 
   /** Logs the condition, shows it in the status, and publishes an event. Raising it again with the same message does nothing. */
   raise(key: string, alarm: RaisedAlarm): void {
-    const { code, severity, message, remedy } = alarm;
+    const { code, severity, message, remedy, event } = alarm;
     const held = this.#alarms.get(key);
     if (held?.message === message || (held === undefined && this.#alarms.size >= alarmsMax)) return;
     const raised = { code, severity, message, remedy, since: held?.since ?? this.#clock.now() };
@@ -80,6 +82,8 @@ export class Alarms {
     if (alarm.summary !== undefined) log?.coded(alarm.code, alarm.summary, { ...alarm.fields, remedy });
     else if (held === undefined) log?.warn('alarm', 'an alarm was raised', { alarm: code, found: message, remedy });
     if (held === undefined) events?.alarm(raised, 'raised');
+    if (held === undefined && event !== undefined)
+      events?.cluster(event.type, { peers: [{ id: event.about }], message });
     this.#onChange();
   }
 

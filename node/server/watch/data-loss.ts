@@ -74,16 +74,16 @@ export class DataLossWatch {
 
   /** Equal models do not end this alarm: a leader may have replaced the lost entries on every member. */
   #lookAtLateRecoveries({ lateRecoveries }: Member['core']): void {
-    const { nodeId, storage, alarms, log } = this.#context;
+    const { nodeId, storage, alarms } = this.#context;
     const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
     if (lateRecoveries > this.#lateRecoveries) {
       this.#lateRecoveries = lateRecoveries;
       storage.raft.note({ promisedAfterLoss: true });
-      log.error(lateAlarm, message);
     }
     if (storage.raft.notes().promisedAfterLoss !== true) return;
     alarms.raise(lateAlarm, {
       code: lateAlarm,
+      summary: message,
       severity: 'error',
       message,
       remedy:
@@ -102,7 +102,7 @@ export class DataLossWatch {
   }
 
   #lookAtLostEntries(core: Member['core']): void {
-    const { nodeId, log, alarms, events, storage } = this.#context;
+    const { nodeId, log, alarms, storage } = this.#context;
     const before = this.#owes;
     // A recovering member first learns what it lost, and then fetches it. Keep the same code for both.
     this.#owes =
@@ -114,10 +114,15 @@ export class DataLossWatch {
       return;
     }
     const { message, remedy } = describeLoss(nodeId, code, core.waitsFor());
-    alarms.raise(code, { code, severity: 'warning', message, remedy });
-    if (before === code) return;
-    log.warn(code, message, { lastIndex: storage.raft.lastIndex() });
-    events.cluster(code === 'past-lost' ? 'member.doubtful' : 'log.damaged', { peers: [{ id: nodeId }], message });
+    alarms.raise(code, {
+      code,
+      severity: 'warning',
+      message,
+      remedy,
+      summary: message,
+      fields: { lastIndex: storage.raft.lastIndex() },
+      event: { type: code === 'past-lost' ? 'member.doubtful' : 'log.damaged', about: nodeId },
+    });
   }
 
   /** Records that `by` has a newer log, which a recovery began without this controller. The member must have stopped. */
@@ -132,13 +137,17 @@ export class DataLossWatch {
 
   /** Takes the controller out of service for good: the next start refuses too. */
   outOfService({ message: found }: QuorateError): void {
-    const { nodeId, storage, log, alarms, events } = this.#context;
+    const { nodeId, storage, log, alarms } = this.#context;
     this.stop();
-    const message = `${nodeId} is out of service, because its data is damaged: ${found}`;
-    const remedy = this.#remedy();
-    log.error('damaged', 'damaged: out of service', { found, remedy });
-    alarms.raise('damaged', { code: 'damaged', severity: 'error', message, remedy });
-    events.cluster('member.damaged', { peers: [{ id: nodeId }], message });
+    alarms.raise('damaged', {
+      code: 'damaged',
+      severity: 'error',
+      message: `${nodeId} is out of service, because its data is damaged: ${found}`,
+      remedy: this.#remedy(),
+      summary: 'damaged: out of service',
+      fields: { found },
+      event: { type: 'member.damaged', about: nodeId },
+    });
     try {
       storage.raft.markDamaged(found);
     } catch (error) {

@@ -47,13 +47,20 @@ export class DiskNews {
   }
 
   #full(why?: string): void {
-    const { nodeId, dataDirectory, alarms, events } = this.#context;
+    const { nodeId, dataDirectory, alarms } = this.#context;
     this.#told = true;
     const message = why ?? `the disk of ${nodeId} is full: it accepts no writes, but serves reads`;
     const remedy = `Free space on the disk of ${dataDirectory}; ${nodeId} then continues by itself.`;
     const summary = 'the disk is full';
-    alarms.raise(alarmKey, { code: alarmKey, severity: 'error', message, remedy, summary, fields: { found: message } });
-    events.cluster('storage.full', { peers: [{ id: nodeId }], message });
+    alarms.raise(alarmKey, {
+      code: alarmKey,
+      severity: 'error',
+      message,
+      remedy,
+      summary,
+      fields: { found: message },
+      event: { type: 'storage.full', about: nodeId },
+    });
   }
 
   #free(): void {

@@ -24,16 +24,13 @@ export class SenderWatch {
 
   /** `claimed`: the sender named in the message; `bound`: the sender named by the subject. */
   mismatch(what: string, claimed: string, bound: string): void {
-    const { clock, alarms, log } = this.#context;
+    const { clock, alarms } = this.#context;
     this.rejected += 1;
     const [inContent, onSubject] = [shown(claimed), shown(bound)];
-    log.warn(code, 'a message names another sender than its subject; it was dropped', {
-      what,
-      claimed: inContent,
-      bound: onSubject,
-    });
     alarms.raise(code, {
       code,
+      summary: 'a message names another sender than its subject; it was dropped',
+      fields: { what, claimed: inContent, bound: onSubject },
       severity: 'warning',
       message: `${what} in the name of ${inContent} came from ${onSubject}, and was ignored`,
       remedy: 'Find out who uses that id. To prevent this, use keys and permissions: `quorate auth init`.',

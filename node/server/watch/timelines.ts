@@ -101,8 +101,7 @@ export class TimelineWatch {
   }
 
   #conflict(node: string, mine: Timeline, theirs: Timeline): void {
-    const { alarms, clock, events, state } = this.#context;
-    const isNew = !this.#conflictHeardAtMs.has(node);
+    const { alarms, clock, state } = this.#context;
     this.#conflictHeardAtMs.delete(node);
     this.#conflictHeardAtMs.set(node, clock.monotonicMs());
     if (this.#conflictHeardAtMs.size > rememberedMax) this.#agrees(this.#conflictHeardAtMs.keys().next().value ?? '');
@@ -112,8 +111,8 @@ export class TimelineWatch {
       severity: 'error',
       message,
       remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
+      event: state.isLeading ? { type: 'timeline.conflict', about: node } : undefined,
     });
-    if (isNew && state.isLeading) events.cluster('timeline.conflict', { peers: [{ id: node }], message });
   }
 
   #agrees(node: string): void {

@@ -68,7 +68,8 @@ export class Office {
     this.#controller = controller;
     this.#surroundings = surroundings;
     this.#startedAt = clock.now();
-    this.alarms = new Alarms(clock, () => this.changed());
+    const events = { alarm: () => undefined, cluster: (eventType: string) => world.cover(`event: ${eventType}`) };
+    this.alarms = new Alarms(clock, () => this.changed(), { log: fakeContext().log, events });
     const context = fakeContext({
       cluster: clusterName,
       nodeId: controller.id,
@@ -77,7 +78,7 @@ export class Office {
       storage,
       transport,
       alarms: this.alarms,
-      events: { cluster: (eventType) => world.cover(`event: ${eventType}`) },
+      events,
       connection: { publish: () => undefined },
       client: { collectStatus: async () => [...(await controller.collect(listenMs))] },
       onFatal: (error) => controller.fatal(error),
