@@ -2,13 +2,13 @@
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatTime } from '../format.js';
 import { type Labels, labelOf } from '../selector.js';
-import { type Column, none, numberCell } from './column.js';
+import { type Column, type Columns, none, numberCell } from './column.js';
 
 /** The columns for entities of one kind. The columns of `tags` follow the name, and are the last to be left out. */
 export function entityColumns(kind: string, tags: readonly string[]): readonly Column<Entity>[] {
   const type = kind === 'config' ? [labelColumn('spec.type', 'Type', 1, itself)] : [];
   return [
-    nameColumn,
+    entityFieldColumns.name,
     ...type,
     ...tags.map((tag, at) => labelColumn(tag, tag, at + 1, itself)),
     ...otherColumns(type.length + tags.length),
@@ -39,29 +39,43 @@ export function labelColumn<Row>(
   };
 }
 
-const nameColumn: Column<Entity> = {
-  key: 'name',
-  title: 'Name',
-  names: true,
-  width: 18,
-  widthMax: 40,
-  cell: (row) => ({ text: row.name, tone: 'strong' }),
-  by: (row) => row.name,
-};
-
 /** `added`: the number of columns that stay when these are left out. */
-const otherColumns = (added: number): readonly Column<Entity>[] => [
-  {
+function otherColumns(added: number): readonly Column<Entity>[] {
+  const { id, version, updated, tags } = entityFieldColumns;
+  return [
+    { ...id, dropOrder: added === 0 ? undefined : added + 1 },
+    version,
+    { ...updated, dropOrder: added + 2 },
+    { ...tags, dropOrder: added + 3 },
+  ];
+}
+
+function inline(fields: Readonly<Record<string, unknown>>): string {
+  return Object.entries(fields)
+    .map(([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .join(' ');
+}
+
+export const entityFieldColumns = {
+  name: {
+    key: 'name',
+    title: 'Name',
+    names: true,
+    width: 18,
+    widthMax: 40,
+    cell: (row) => ({ text: row.name, tone: 'strong' }),
+    by: (row) => row.name,
+  },
+  id: {
     key: 'id',
     title: 'Id',
     names: true,
     width: 16,
-    dropOrder: added === 0 ? undefined : added + 1,
     widthMax: 40,
     cell: (row) => ({ text: row.id }),
     by: (row) => row.id,
   },
-  {
+  version: {
     key: 'version',
     title: 'Version',
     width: 7,
@@ -69,25 +83,19 @@ const otherColumns = (added: number): readonly Column<Entity>[] => [
     cell: (row) => numberCell(row.version),
     by: (row) => row.version,
   },
-  {
+  updated: {
     key: 'updated',
     title: 'Updated',
     width: 19,
-    dropOrder: added + 2,
     cell: (row) => ({ text: formatTime(row.updatedAt), tone: 'dim' }),
     by: (row) => row.updatedAt,
   },
-  {
+  tags: {
     key: 'tags',
     title: 'Tags',
     width: 12,
     widthMax: 60,
-    dropOrder: added + 3,
-    cell: (row) => ({
-      text: Object.entries(row.tags)
-        .map(([key, value]) => `${key}=${value}`)
-        .join(' '),
-      tone: 'dim',
-    }),
+    cell: (row) => ({ text: inline(row.tags), tone: 'dim' }),
   },
-];
+  spec: { key: 'spec', title: 'Spec', width: 10, widthMax: 200, cell: (row) => ({ text: inline(row.spec) }) },
+} satisfies Columns<Entity>;

@@ -7,10 +7,13 @@ import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { changeColumns } from '../../../presentation/columns/changes.js';
+import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
-import { changeText, fieldsOf, valueText } from '../../../presentation/past-changes.js';
+import { fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { integer, text } from '../../config/setting.js';
+import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
 import { argument, type CommandContext, defineCommand, usageError } from '../command.js';
@@ -82,12 +85,7 @@ async function readHistory(
 }
 
 function columns({ out }: CommandContext): readonly Column<PastChange>[] {
-  return [
-    { title: 'CHANGE', value: (row) => formatPosition(row.position), paint: (_row, shown) => out.style('bold', shown) },
-    { title: 'WHEN', value: (row) => formatTime(row.at) },
-    { title: 'WHO', value: (row) => row.by, widthMin: 6 },
-    { title: 'WHAT', value: changeText, widthMin: 20 },
-  ];
+  return printedColumns(out, pickColumns(changeColumns, ['position', 'when', 'who', 'what']), { now: Date.now() });
 }
 
 export const modelDiffCommand = defineCommand({

@@ -9,12 +9,14 @@ import {
   entityKindSchema,
   entityNameSchema,
 } from '../../../../messaging/schemas/model.js';
+import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { entityYaml } from '../../../presentation/entity-document.js';
-import { byText, formatCount, formatTime } from '../../../presentation/format.js';
-import { labelOf, parseSelector, type Selector } from '../../../presentation/selector.js';
+import { byText, formatCount } from '../../../presentation/format.js';
+import { parseSelector, type Selector } from '../../../presentation/selector.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, integer, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
+import { printedColumns } from '../../output/shared-columns.js';
 import { didYouMean } from '../../output/suggest.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
@@ -187,19 +189,17 @@ async function listAll(
 }
 
 function columns(out: Output, labels: readonly string[]): readonly Column<Entity>[] {
-  const inline = (value: Readonly<Record<string, unknown>>): string =>
-    Object.entries(value)
-      .map(([key, each]) => `${key}=${typeof each === 'string' ? each : JSON.stringify(each)}`)
-      .join(' ');
-  return [
-    { title: 'NAME', value: (row) => row.name, widthMin: 10, paint: (_row, shown) => out.style('bold', shown) },
-    { title: 'ID', value: (row) => row.id, widthMin: 10, dropOrder: 2 },
-    { title: 'VERSION', value: (row) => String(row.version), align: 'right', dropOrder: 3 },
-    { title: 'UPDATED', value: (row) => formatTime(row.updatedAt), dropOrder: 4 },
-    { title: 'TAGS', value: (row) => inline(row.tags), widthMin: 6, dropOrder: 5 },
-    { title: 'SPEC', value: (row) => inline(row.spec), widthMin: 10, dropOrder: 1 },
-    ...labels.map((key) => ({ title: key.toUpperCase(), value: (row: Entity) => labelOf(row, key), widthMin: 10 })),
+  const { name, id, version, updated, tags, spec } = entityFieldColumns;
+  const shown = [
+    name,
+    { ...id, dropOrder: 2 },
+    { ...version, dropOrder: 3 },
+    { ...updated, dropOrder: 4 },
+    { ...tags, dropOrder: 5 },
+    { ...spec, dropOrder: 1 },
+    ...labels.map((key) => labelColumn(key, key, undefined, (entity: Entity) => entity)),
   ];
+  return printedColumns(out, shown, undefined);
 }
 
 export const modelGetCommand = defineCommand({
