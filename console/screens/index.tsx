@@ -13,7 +13,7 @@ import { contextsOf } from '../state/input/keys.js';
 import { paletteCommands } from '../state/input/overlay-input.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
-import { placeOf, type State, withView } from '../state/state.js';
+import { type Facts, placeOf, type State, withView } from '../state/state.js';
 import { glyphs, themeFor } from '../theme.js';
 import { Attention } from './attention.js';
 import { Change } from './change.js';
@@ -34,7 +34,7 @@ import { Help, Menu, Palette } from './overlays.js';
 import { Overview } from './overview.js';
 import { RolloutScreen } from './rollout.js';
 import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
-import { OperationScreen, Preparing, Workflow } from './workflow.js';
+import { OperationScreen, Preparing, type Records, Workflow } from './workflow.js';
 
 export function Screens({ state }: { readonly state: State }) {
   if (isTooSmall(state.size)) {
@@ -67,6 +67,14 @@ function targetOf(state: State): Target {
   return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
 }
 
+function factsOf({ now, startedAt, cluster, connection, nodes }: State): Facts {
+  return { now, startedAt, cluster, connection, nodes };
+}
+
+function recordsOf({ operations, connection, now, cluster, origin }: State): Records {
+  return { operations, connection, now, cluster, origin };
+}
+
 function Body({ state }: { readonly state: State }) {
   const { overlay } = state.view;
   switch (overlay?.kind) {
@@ -83,7 +91,7 @@ function Body({ state }: { readonly state: State }) {
     case 'menu':
       return <Menu title={overlay.title} entries={menuOf(state, overlay.items)} cursor={overlay.index} />;
     case 'workflow':
-      return <Workflow target={targetOf(state)} records={state} dialog={overlay} />;
+      return <Workflow target={targetOf(state)} records={recordsOf(state)} dialog={overlay} />;
     case 'preparing':
       return <Preparing dialog={overlay} />;
     case 'change':
@@ -97,15 +105,15 @@ function Screen({ state }: { readonly state: State }) {
   const place = placeOf(state);
   switch (place.screen) {
     case 'overview':
-      return <Overview facts={state} data={overviewOf(state)} />;
+      return <Overview facts={factsOf(state)} data={overviewOf(state)} />;
     case 'members':
-      return <Members pane={paneOf(state, 'members')} facts={state} />;
+      return <Members pane={paneOf(state, 'members')} facts={factsOf(state)} />;
     case 'member':
-      return <Member facts={state} node={place.node} />;
+      return <Member facts={factsOf(state)} node={place.node} />;
     case 'routers':
-      return <Routers pane={paneOf(state, 'routers')} facts={state} routers={state.routers} />;
+      return <Routers pane={paneOf(state, 'routers')} facts={factsOf(state)} routers={state.routers} />;
     case 'router':
-      return <Router facts={state} routers={state.routers} router={place.router} />;
+      return <Router facts={factsOf(state)} routers={state.routers} router={place.router} />;
     case 'model':
       return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
     case 'entity':
@@ -132,19 +140,19 @@ function Screen({ state }: { readonly state: State }) {
         <Operations pane={paneOf(state, 'operations')} operations={state.operations} connected={state.connection.up} />
       );
     case 'operation':
-      return <OperationScreen records={state} id={place.id} />;
+      return <OperationScreen records={recordsOf(state)} id={place.id} />;
     case 'attention':
       return <Attention quickFixes={quickFixesOf(state)} />;
     case 'new-controller':
-      return <NewController facts={state} replaces={place.replaces} />;
+      return <NewController facts={factsOf(state)} replaces={place.replaces} />;
     case 'metrics':
-      return <Metrics facts={state} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
+      return <Metrics facts={factsOf(state)} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
     case 'backups':
       return (
         <Backups
           pane={paneOf(state, 'snapshots')}
           schedules={paneOf(state, 'backups')}
-          facts={state}
+          facts={factsOf(state)}
           snapshots={state.snapshots}
         />
       );
