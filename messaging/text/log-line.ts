@@ -49,6 +49,8 @@ const fieldText = (value: unknown): string => (typeof value === 'string' ? value
 const hidden = '[hidden]';
 const secretNames = 'pass|password|token|seed|secret|nkeySeed|jwt|auth_token';
 const secretName = new RegExp(`^(?:${secretNames})$`, 'i');
+/** A name in camel case that ends with that of a secret, such as `authToken`. */
+const secretEnding = /[a-z](?:Pass|Password|Token|Seed|Secret|Jwt)$/;
 /** Also matches the end of a longer name, such as `QUORATE_PASSWORD`. */
 const secretWord = `(?<![a-z0-9])(?:${secretNames})`;
 const quotedText = '"(?:[^"\\\\]|\\\\.)*"';
@@ -61,8 +63,13 @@ const secrets: readonly (readonly [RegExp, string])[] = [
   [/\b(quorate-enrol-\d+\.)[\w-]+/g, `$1${hidden}`],
   [/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s+/=\\]*/g, `$1${hidden}`],
   [/(:\/\/)[^\s/]+@/g, `$1${hidden}@`],
-  // As in JSON, and in the configuration of nats-server.
-  [new RegExp(`(${secretWord}"?: *)${quotedText}`, 'gi'), `$1"${hidden}"`],
+  // A user and a password before a host and its port: the password may contain a slash, and the scheme may be missing.
+  [/(?<![\w.-])[\w.-]{1,64}:(?!\/\/)\S{1,256}@(?=[\w.-]+:\d)/g, `${hidden}@`],
+  [/(:\/\/)[\w.-]{1,64}:(?!\d+\/)[^\s@]{1,256}@/g, `$1${hidden}@`],
+  // As in JSON, in the configuration of nats-server, and in the objects that Node.js prints.
+  [new RegExp(`(${secretWord}"?: *)(?:${quotedText}|'[^']*')`, 'gi'), `$1"${hidden}"`],
+  // Without quotes, a single word is a value, and several words are the rest of a sentence.
+  [new RegExp(`(${secretWord}: +)[^\\s"',}]+(?= *(?:[,}\\n]|$))`, 'gi'), `$1${hidden}`],
   [new RegExp(`(${secretWord}=)(?:${quotedText}|'[^']*'|\\S+)`, 'gi'), `$1${hidden}`],
 ];
 
@@ -73,7 +80,8 @@ const secrets: readonly (readonly [RegExp, string])[] = [
  */
 function hideSecrets(key: string, value: unknown): unknown {
   if (value !== undefined && value !== null && secretName.test(key)) return hidden;
-  return typeof value === 'string' ? withoutSecrets(value) : value;
+  if (typeof value !== 'string') return value;
+  return secretEnding.test(key) ? hidden : withoutSecrets(value);
 }
 
 function withoutSecrets(text: string): string {

@@ -146,6 +146,10 @@ test('a log entry is one line that does not control a terminal, and has no secre
   const texts = [
     'a\nb\u001b[2J\u009b\u202e',
     'nats://ann:p@hunter2@host',
+    'nats://ann:p/hunter2@host',
+    'cannot reach ann:hunter2@10.0.0.1:4222',
+    'password: hunter2',
+    "{ pass: 'hunter2' }",
     'QUORATE_PASSWORD=hunter2',
     'password="a hunter2"',
     '{"pass": "hunter2"}',
@@ -160,6 +164,17 @@ test('a log entry is one line that does not control a terminal, and has no secre
       t.notRegex(line, /hunter2/);
       if (format === 'json') t.notThrows(() => JSON.parse(line));
     }
+});
+
+test('a field whose name ends with that of a secret is hidden, and text that only resembles a secret stays', (t) => {
+  const message =
+    'invalid token: it has expired at position:r42@3, see https://host:8443/a/@b and nats://a:4222,nats://b:4222';
+  const fields = { authToken: 'hunter2', hasToken: true, tokenFile: '/etc/token' };
+  t.like(JSON.parse(logLine({ at: 0, level: 'warn', message, by: {}, fields }, 'json')), {
+    ...fields,
+    message,
+    authToken: '[hidden]',
+  });
 });
 
 test('a field of a log line is found in JSON and in text, whatever the message says', (t) => {
