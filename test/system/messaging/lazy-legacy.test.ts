@@ -1,7 +1,7 @@
 /** The exports of release 0.1.0 that come from version 2 of the NATS client work without loading it for everybody. */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import { Events, headers, Match, type MsgHdrs } from 'nats-2';
+import { Events, headers, Match, type MsgHdrs, type NatsError } from 'nats-2';
 import { NatsEvents, natsHeaders } from '../../../messaging/nats/legacy-v2-connection.js';
 
 test('importing the library and creating headers loads no module of nats-2', (t) => {
@@ -48,7 +48,8 @@ test('natsHeaders behave as those of nats-2, with every kind of match', (t) => {
 test('natsHeaders refuse an invalid header with the code of nats-2', (t) => {
   const refusal = { name: 'NatsError', code: 'BAD_HEADER' };
   for (const create of [headers, natsHeaders]) {
-    t.throws(() => create().set('a b', 'c'), refusal);
+    const error = t.throws(() => create().set('a b', 'c'), refusal) as NatsError;
+    t.deepEqual([error.isAuthError(), error.isPermissionError(), error.jsError()], [false, false, null]);
     t.throws(() => create().append('a', 'b\r\nc'), refusal);
     t.throws(() => create().get('a:b', Match.CanonicalMIME), refusal);
   }
