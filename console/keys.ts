@@ -107,8 +107,8 @@ export interface Binding {
   /** Word in the footer. Keys without one appear only in the help. */
   readonly footer?: string;
   /**
-   * The binding came after the first release. Where an operator's own file uses its key already, the file keeps it, because a
-   * file that was valid stays valid.
+   * Added after the first release. If the operator's key map already uses this key, the operator's binding wins, so that existing
+   * key maps stay valid.
    */
   readonly yields?: true;
 }

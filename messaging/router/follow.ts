@@ -45,7 +45,7 @@ interface ModelSync extends Asking {
   readonly pages: Pages | null;
   /** Number of answers in a row whose timeline is older than that of the target. */
   readonly olderReplies: number;
-  /** The oldest position that is of use: a change at this position made the router ask for the model. */
+  /** The lowest acceptable position of the model: that of the change that triggered the request. */
   readonly atLeast: Position | null;
   /** Set once a difference could not be applied, so that the router is not offered it again. */
   readonly needsPages?: true;

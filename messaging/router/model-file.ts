@@ -15,7 +15,7 @@ import { isNotFound, parseOrUndefined, replaceFile } from './atomic-file.js';
 import { routerLimits as limits } from './limits.js';
 
 export const modelFileName = 'model.json';
-/** Says until when the saved model was current, so that a model which does not change need not be written again. */
+/** Records when the saved model was last confirmed as current, so that an unchanged model need not be rewritten. */
 const confirmationFileName = 'model-confirmed.json';
 
 export interface Owner {

@@ -1,7 +1,7 @@
 /**
  * A controller that serves alone, without Raft and without a log. It applies a command to the model and syncs that
- * transaction before it answers or publishes anything. Commands that arrive together share one sync. Entries are counted one
- * by one by legacy indexes, and go through the same state machine as those of a cluster.
+ * transaction before it answers or publishes anything. Commands that arrive together share one sync. Each command gets the next
+ * legacy index, and is applied by the same state machine as in a cluster.
  *
  * The controller needs a model storage with synced commits. `decide-start.ts` decides whether a controller is standalone.
  */

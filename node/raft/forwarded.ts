@@ -59,7 +59,7 @@ export class Forwarded {
     return this.#waitingReads.length > 0;
   }
 
-  /** Takes all reads since the last batch, under one name. */
+  /** Groups the pending reads into one ReadIndex request, and returns its id. */
   takeReadBatch(): string {
     const name = this.#name();
     this.#reads.set(name, { what: this.#waitingReads, expires: this.#expiry() });

@@ -29,7 +29,7 @@ export class Progress {
   commitSent: Index = 0;
   /** Whether the member must be told of the commit index even without new entries. */
   noticeDue = false;
-  /** Appends since the leader last looked whether a notice is due. */
+  /** Number of appends in the current period of commit notices. */
   appendsSent = 0;
   /** Whether the member's last heartbeat reply said that it stores no new command. */
   full = false;

@@ -43,7 +43,7 @@ const leadsAlone: Verification = {
 
 const beginTimeline = committed('begin-timeline', (target) => `Begin a new timeline, with ${target} as the only voter`);
 
-/** These operations have no checks, because checks need the facts of a leader, and they end with a single voter. */
+/** These operations have no checks, because checks need a leader. Each operation leaves a single voter. */
 const alone = {
   checks: [],
   verifications: [leadsAlone],

@@ -43,7 +43,7 @@ export class PartIndex {
   readonly #forAll: Entity[] = [];
   readonly #forId = new Map<string, Entity[]>();
   readonly #forAttribute = new Map<string, Entity[]>();
-  /** Configs of the services that some policies join, by the ids of those policies. */
+  /** Cache of the configs of all services that a set of policies selects, keyed by the ids of the policies. */
   readonly #joinedConfigs = new Map<string, ReadonlySet<Entity>>();
 
   private constructor(entities: ReadonlyMap<string, Entity>) {
