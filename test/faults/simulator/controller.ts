@@ -812,7 +812,13 @@ export class SimulatedController {
       return;
     }
     // Requests name no generation. Production ends an old directory that knows of its removal and hears its successor.
-    if (this.knowsRemoved && world.byId.get(this.id) !== this) return;
+    if (this.knowsRemoved && world.byId.get(this.id) !== this) {
+      // It may stay as a silent follower. As a leader that sends no snapshot, it would hold up its followers for ever.
+      if (this.member?.core.role !== 'leader') return;
+      this.crash('kill');
+      this.standing = 'refused';
+      return;
+    }
     this.inProcess(process.number, () => {
       this.#answerPeer(process, from.id, verb, body).then(carry, (error: unknown) =>
         carry(error instanceof QuorateError ? error : new QuorateError('internal', String(error))),

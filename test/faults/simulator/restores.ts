@@ -12,7 +12,9 @@ import {
   resumeStep,
   switchStep,
 } from '../../../node/model/index.js';
+import { type Configuration, emptyConfiguration } from '../../../node/raft/index.js';
 import type { SnapshotFile } from '../../../node/storage/types.js';
+import { isRemovedBy } from './checker.js';
 import { type EntityState, entityStateOf } from './client.js';
 import type { SimulatedController } from './controller.js';
 import type { Log } from './logs.js';
@@ -94,7 +96,7 @@ export class Restores {
     const { voters, votersOutgoing } = before.configuration;
     const { pendingChangeIndex = 0, applied = 0 } = leader.member?.status() ?? {};
     if (votersOutgoing.length > 0 || pendingChangeIndex > applied) return;
-    const deciding = holders.filter(({ id }) => voters.includes(id));
+    const deciding = holders.filter((each) => isVoterIn(before.configuration, each));
     if (2 * deciding.length <= voters.length) return;
     // A remaining member must hold an intact file, because a removed member's copy is of no use.
     const rotten = action.rots && deciding.length > 2 ? holders[action.nth % holders.length] : undefined;
@@ -167,9 +169,10 @@ export class Restores {
   }
 
   #isHeldByMajority(leader: SimulatedController, file: SnapshotFile): boolean {
-    const { voters = [], votersOutgoing = [] } = leader.disk.model.meta()?.configuration ?? {};
+    const configuration = leader.disk.model.meta()?.configuration ?? emptyConfiguration;
+    const { voters, votersOutgoing } = configuration;
     const holders = this.#world.controllers.filter(
-      ({ id, disk }) => voters.includes(id) && disk.restore?.meta.sha256 === file.sha256,
+      (each) => isVoterIn(configuration, each) && each.disk.restore?.meta.sha256 === file.sha256,
     );
     return votersOutgoing.length === 0 && 2 * holders.length > voters.length;
   }
@@ -197,6 +200,11 @@ export class Restores {
     record.appliedAt ??= this.#world.queue.now;
     this.#world.cover('restore: done');
   }
+}
+
+/** An earlier directory of an id that was joined again is no voter, although its id is. */
+function isVoterIn(configuration: Configuration, controller: SimulatedController): boolean {
+  return configuration.voters.includes(controller.id) && !isRemovedBy(configuration, controller);
 }
 
 /** As far as the state machine looks at it. */
