@@ -12,11 +12,18 @@ const syncsPerElection = 3;
 /** A split vote is repeated at the usual pace; from the third term without a leader on, the wait doubles. */
 const termsBeforeBackoff = 2;
 
+/**
+ * Election timeouts that a member waits in addition after it has yielded. It usually has the longest log, so it would otherwise
+ * be elected again, and writes would stall again.
+ */
+const yieldedPeriods = 8;
+
 /** Advances the election timer of a follower or candidate. */
 export function tickElection(s: MemberState): void {
   s.electionElapsed++;
   if (s.electionElapsed === s.limits.electionTimeoutTicks) answerHeldPreVote(s);
-  if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s)) return;
+  const yieldedTicks = s.hasYielded ? yieldedPeriods * s.limits.electionTimeoutTicks : 0;
+  if (s.electionElapsed < s.electionTimeout + extraElectionTicks(s) + yieldedTicks) return;
   s.electionElapsed = 0;
   if (s.electable) campaign(s);
   else if (s.role === 'follower') {

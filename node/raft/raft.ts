@@ -186,7 +186,9 @@ export class Raft implements RaftCore {
 
   yieldTo(id: NodeId): void {
     const s = this.#state;
-    if (s.lead && id !== s.id && s.configuration.voters.includes(id)) s.send({ type: 'timeoutNow', to: id });
+    if (!s.lead || id === s.id || !s.configuration.voters.includes(id)) return;
+    s.hasYielded = true;
+    s.send({ type: 'timeoutNow', to: id });
   }
 
   reportUnreachable(id: NodeId): void {

@@ -142,6 +142,8 @@ export class MemberState {
   leaderlessTerms = 0;
   /** Whether an election is under way whose outcome this member waits for. */
   awaitsElection = false;
+  /** Whether this member gave up leadership because its writes stalled, and no leader was elected since. */
+  hasYielded = false;
   /** Duration of a sync on the slowest member. */
   syncTicks = 0;
   /** A pre-vote that arrived during the leader's lease. It is answered if the lease ends without a message from the leader. */
@@ -387,6 +389,7 @@ export class MemberState {
   setLeader(leader: NodeId | undefined): void {
     if (leader !== undefined) {
       this.leaderlessTerms = 0;
+      this.hasYielded = false;
       this.awaitsElection = false;
     }
     if (this.leader === leader) return;

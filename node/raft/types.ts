@@ -563,7 +563,10 @@ export interface RaftCore {
   transferLeadership(target?: NodeId): TransferResult;
   /** Begins an election now (tests, and the operator's last resort). Does nothing on a member that may not lead. */
   campaign(): void;
-  /** Leader only: tells this voter to campaign now, whether or not it is known to hold the whole log. */
+  /**
+   * Leader only: tells this voter to campaign now, whether or not it is known to hold the whole log. If that voter loses, this
+   * member lets the others campaign first.
+   */
   yieldTo(id: NodeId): void;
   /** The transport could not reach this member: stop sending ahead, and probe. */
   reportUnreachable(id: NodeId): void;

@@ -25,6 +25,16 @@ test('with slow disks a follower misses its leader as soon as ever, but a candid
   t.is(timeoutsUntilPreVote(lone), 31);
 });
 
+test('a leader that has yielded lets the others campaign first, until a leader is elected', (t) => {
+  const lone = new Lone().lead();
+  lone.raft.yieldTo('b');
+  const term = lone.raft.term + 1;
+  lone.hear({ type: 'vote', term, lastIndex: 0, lastTerm: 0, transfer: true, ...hint });
+  t.is(timeoutsUntilPreVote(lone), 9);
+  lone.hear({ type: 'heartbeat', from: 'c', term: term + 1, commit: 0 });
+  t.is(timeoutsUntilPreVote(lone), 1);
+});
+
 test('a leader with a slow disk may pause for a checkpoint, up to ten election timeouts', (t) => {
   const waits = [10, 1_000].map((syncTicks) => {
     const lone = new Lone();
