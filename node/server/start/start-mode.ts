@@ -27,10 +27,10 @@ export function decideStartMode(config: ControllerConfig): { how: StartMode; ign
     recover: false,
   });
   if (outcome.outcome === 'refuse') throw new QuorateError(outcome.code, outcome.found, { remedy: outcome.remedy });
-  return { how: beginningOf(outcome.outcome), ignored: outcome.ignored };
+  return { how: startModeOf(outcome.outcome), ignored: outcome.ignored };
 }
 
-function beginningOf(action: StartAction): StartMode {
+function startModeOf(action: StartAction): StartMode {
   switch (action) {
     case 'start-blank':
       return 'blank';
