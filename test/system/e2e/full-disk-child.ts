@@ -3,7 +3,7 @@
  * something does not hold, and says as JSON what it saw.
  */
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/index.js';
@@ -319,13 +319,26 @@ async function restoreWithoutRoom(
   file: BackupFile,
   whom: readonly string[],
 ): Promise<readonly string[]> {
-  for (const [id, { directory }] of disks) if (whom.includes(id)) writeFileSync(path.join(directory, 'shrink'), '');
+  const markOf = (id: string): string => path.join(disks.get(id)?.directory ?? '', 'shrink');
+  for (const id of whom) writeFileSync(markOf(id), '');
   // A check refuses it during an election, and a new leader needs the file again.
   const options = { requestId: `without-room-${whom.join('-')}`, timeoutMs };
   const start = async () => cluster.api.request('operation.start', await stage(cluster.api, file), options);
   await eventually(start, { what: 'the restore to begin', timeoutMs });
-  await eventually(() => whom.every((id) => !cluster.node(id).isRunning()), { what: 'them to end', timeoutMs });
-  for (const id of whom) {
+  const running = (): readonly string[] => whom.filter((id) => cluster.node(id).isRunning());
+  // If the majority ends before the last member hears that the restore is committed, that member never begins it.
+  const isLeftAlone = (id: string): boolean =>
+    whom.length > 1 &&
+    running().length === 1 &&
+    existsSync(markOf(id)) &&
+    cluster.statuses().get(id)?.raft?.leader === null;
+  await eventually(() => running().every(isLeftAlone), { what: 'them to end', timeoutMs });
+  const leftAlone = running();
+  for (const id of leftAlone) {
+    await cluster.kill(id);
+    rmSync(markOf(id), { force: true });
+  }
+  for (const id of whom.filter((each) => !leftAlone.includes(each))) {
     const logs = cluster.node(id).logs();
     assert.match(logs, /The restore cannot go on here: .*\(storage-full\)/);
     assert.match(logs, /Free space, and start the controller again\. It then continues the restore/);

@@ -167,17 +167,20 @@ test.serial('the schedule writes on each controller, into one shared folder, and
   const status = cluster.statuses().get('n2')?.backup;
   t.like(status, { directory: shared, everyMs: 1_000, keep, failure: null });
   t.true((status?.last?.sizeBytes ?? 0) > 0);
-  const { told } = await quorate('snapshot', 'list');
-  const scheduled = told.snapshots.filter((each: { origin: string }) => each.origin === 'scheduled');
+  // The controllers read the folder at different moments. A file that is new, or just deleted, may be seen only by another one.
+  const scheduled = await eventually(
+    async () => {
+      const { told } = await quorate('snapshot', 'list');
+      const listed = told.snapshots.filter((each: { origin: string }) => each.origin === 'scheduled');
+      return listed.every((each: { node: string; createdBy: string }) => each.node === each.createdBy) && listed;
+    },
+    { what: 'each backup to be listed for the controller that wrote it' },
+  );
   for (const id of ['n1', 'n2', 'n3']) {
     const own = scheduled.filter((each: { createdBy: string }) => each.createdBy === id);
     // One more while the new one is there and the oldest not yet deleted.
     t.true(own.length >= 1 && own.length <= keep + 1, `${id}: ${own.length}`);
-    t.true(
-      own.every(
-        (each: { node: string; name: string }) => each.node === id && basename(each.name).includes(`-${id}-scheduled-`),
-      ),
-    );
+    t.true(own.every((each: { name: string }) => basename(each.name).includes(`-${id}-scheduled-`)));
   }
 });
 
