@@ -1,6 +1,6 @@
 /**
- * A command as data: its path, settings, arguments, help text and function. The parser, the help, the completion and docs/cli.md
- * are made from it.
+ * Defines a command as data: its path, settings, arguments, help text and function. The parser, the help, the shell
+ * completion and docs/cli.md are generated from these definitions.
  */
 
 import type { z } from 'zod';
@@ -12,7 +12,10 @@ import type { Completes, SettingTable, SettingValues } from '../config/setting.j
 import { type Target, targetText } from '../config/target.js';
 import type { Output } from '../output/output.js';
 
-/** 0 done, 1 refused or failed, 2 usage; 129, 130 and 143: ended by SIGHUP, SIGINT or SIGTERM. */
+/**
+ * Exit codes: 0 for success, 1 if the command was refused or failed, and 2 for a usage or configuration error. 129, 130
+ * and 143 mean that it was ended by SIGHUP, SIGINT or SIGTERM.
+ */
 export type ExitCode = 0 | 1 | 2 | 129 | 130 | 143;
 
 export interface Argument<T> {
@@ -41,20 +44,24 @@ export interface Example {
 export interface CommandContext {
   readonly out: Output;
   readonly env: NodeJS.ProcessEnv;
-  /** Aborted by SIGINT and SIGTERM; unless the command runs until it is stopped, also by SIGHUP. */
+  /** Aborted on SIGINT and SIGTERM. It is also aborted on SIGHUP, unless the command has `runsUntilStopped` set. */
   readonly signal: AbortSignal;
   /** The cluster that the command uses, and the source of that choice; null for commands without a cluster. */
   readonly target: Target | null;
 }
 
 /**
- * ` in cluster prod (context prod)`: ends the questions and answers about a change, so that the operator notices a wrong cluster.
+ * Returns text such as ` in cluster prod (context prod)`. It is appended to the prompts and results of a change, so
+ * that the operator notices a wrong cluster.
  */
 export function inTarget({ target }: Pick<CommandContext, 'target'>): string {
   return target === null ? '' : ` in ${targetText(target)}`;
 }
 
-/** A command to print as the next step. Pasted as it is, it reaches the same cluster, not that of the context in use. */
+/**
+ * Returns a command line to suggest as the next step. It includes the connection flags of this command, so that it
+ * reaches the same cluster even if another context is in use.
+ */
 export function followUp({ target }: Pick<CommandContext, 'target'>, words: string, operand: string): string {
   return `quorate ${words} ${shellOperands(operand, target?.flags)}`;
 }
@@ -64,12 +71,12 @@ interface CommandText {
   readonly path: readonly string[];
   /** One line without a full stop, for lists of commands. */
   readonly summary: string;
-  /** Paragraphs. */
+  /** The longer description in the help, with one paragraph per line. */
   readonly description?: string;
   readonly examples: readonly Example[];
   /** Whether the command changes the cluster with these words and flags. If so, the choice of the cluster must be unambiguous. */
   readonly changes?: (words: readonly string[], flags: Sources['flags']) => boolean;
-  /** The command normally ends by SIGINT, with exit code 0. */
+  /** True if the command runs until it is stopped. SIGINT is then its normal end, with exit code 0. */
   readonly runsUntilStopped?: boolean;
   /** Without a config file, a context or --nats, the command reads the config file of the service on this host. */
   readonly readsHostConfig?: boolean;
@@ -113,7 +120,7 @@ export function defineCommand<
   };
 }
 
-/** For commands that always change the cluster, except with --dry-run. */
+/** The value of `changes` for commands that always change the cluster, except with --dry-run. */
 export const always = (_words: readonly string[], flags: Sources['flags']): boolean => flags['dry-run'] !== true;
 
 export function defineGroup(text: CommandText): Command {

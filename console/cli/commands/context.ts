@@ -46,7 +46,7 @@ export const contextGroup = defineGroup({
 /** A copy of a setting that is read only from its flag and has no default. */
 function asFlag<T>(from: Setting<T>): Setting<T | undefined> {
   const { env: _env, key: _key, defaultText: _default, required: _required, ...rest } = from;
-  // Not `.optional()`: it would apply the default when the flag is absent.
+  // `.optional()` is not used here, because it would apply the default when the flag is absent.
   return { ...rest, schema: z.union([z.undefined(), from.schema]) };
 }
 
@@ -131,7 +131,7 @@ type Given = {
   readonly [Name in keyof typeof given]: (typeof given)[Name] extends Setting<infer Value> ? Value : never;
 };
 
-/** Paths become absolute, because a context is used from any folder. */
+/** Builds a context from the given flags. Paths are made absolute, because a context can be used from any folder. */
 function contextFrom(values: Partial<Given>): Context {
   const file = (path: string | undefined): string | undefined => (path === undefined ? undefined : resolve(path));
   const all: Readonly<Record<ContextKey, string | readonly string[] | undefined>> = {
@@ -191,7 +191,10 @@ export const contextUseCommand = defineCommand({
   },
 });
 
-/** A config file in the current folder may override the context that was just chosen, so say so. */
+/**
+ * Warns if there is a config file, such as one in the current folder, that may override the context that was just
+ * chosen.
+ */
 function warnOfConfigFile({ out, env }: Pick<CommandContext, 'out' | 'env'>, name: string): void {
   const file = configFilePath(env['QUORATE_CONFIG'] || undefined, env);
   if (file !== undefined)
@@ -264,7 +267,7 @@ function text(value: string | readonly string[] | undefined): string {
   return value === undefined ? '-' : Array.isArray(value) ? value.join(',') : String(value);
 }
 
-/** Names the credential files; their contents are not read here. */
+/** Returns the path of the context's first credential file. The file is not read. */
 function credentialsOf(context: Context): string {
   const files = [
     context.credsFile,

@@ -18,8 +18,9 @@ export interface ParsedLine {
 const secretFlags: ReadonlySet<string> = new Set(['password', 'pass', 'token', 'seed']);
 
 /**
- * Flags may come before the command, so the parser accepts the flags of all commands first. Flags that the command does not have
- * are refused afterwards, and so is a repeated flag, which becomes a list, unless the command takes one.
+ * Splits the command line into words and flags. Flags may come before the command, so this step accepts the flags of
+ * all commands. A repeated flag becomes a list. `parseLine` then rejects flags that the command does not have, and
+ * repeated flags that are not repeatable.
  */
 export function splitLine(args: readonly string[], commands: readonly Command[]) {
   const known = new Map<string, Setting<unknown>>();

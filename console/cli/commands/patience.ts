@@ -7,15 +7,19 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { mayBeDone } from '../../../messaging/may-be-done.js';
 import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/schemas/api.js';
 
-/** How often the controller that works on a request is asked for its status within one timeout. */
+/** How many times per timeout period to poll the status of the controller that is working on a request. */
 const looksPerTimeout = 4;
-/** Lets a request that ends at the timeout by itself report its own, more precise error. */
+/** Extra time after the timeout, so that a request that times out on its own can report its more precise error. */
 const graceMs = 600;
-/** A short timeout must not make a recovery overlook a survivor that answers late. */
+/**
+ * Lower limit to which `--timeout` can shorten the collection of statuses, so that a recovery does not overlook a
+ * survivor that answers late.
+ */
 const collectMinMs = 1_500;
 
 /**
- * A sign of progress is the answer to any other request. For work that one controller does before it answers, the status of that
+ * Wraps a client so that long requests fail once there has been no sign of progress for `timeoutMs`. An answer to any
+ * other request counts as progress. If one controller does the work before it answers, a status reply from that
  * controller counts too.
  */
 export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
@@ -57,7 +61,8 @@ export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
       }
       const over = new AbortController();
       let lastFailure: QuorateError | undefined;
-      // The client reads its signal only after this call. `AbortSignal.any` would cost more than the rest of an import's request.
+      // Forward the caller's abort here, because the client checks its signal only after it has called `onRetry`.
+      // `AbortSignal.any` would cost more than the rest of a request during an import.
       const onRetry = (failure: QuorateError): void => {
         lastFailure = failure;
         if (options.signal?.aborted === true) over.abort();
@@ -81,13 +86,19 @@ export function withPatience(client: ApiClient, timeoutMs: number): ApiClient {
   };
 }
 
-/** The controller that works on the request for a long time; undefined if each attempt should be answered at once. */
+/**
+ * Returns the controller that may work on this request for a long time, or undefined if each attempt should be answered
+ * immediately.
+ */
 function workerOf(verb: ApiVerb, node: string | undefined): string | undefined {
   if (verb === 'status.get') return undefined;
   return takesLong(verb) ? (node ?? 'leader') : apiVerbs[verb].to === 'node' ? node : undefined;
 }
 
-/** The error is marked as lasting, so that the caller does not repeat the request and wait again. */
+/**
+ * Returns the error for a request that made no progress. It is marked as `lasting` (not retryable), so that the caller
+ * does not retry the request and wait again.
+ */
 function noProgress(verb: ApiVerb, timeoutMs: number, lastFailure: QuorateError | undefined): QuorateError {
   if (lastFailure !== undefined && lastFailure.code !== 'timeout')
     return QuorateError.fromWire({ ...lastFailure.toWire(), details: { ...lastFailure.details, lasting: true } });

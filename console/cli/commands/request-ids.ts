@@ -1,6 +1,6 @@
 /**
- * Request ids of commands. Every change is sent under an id. A script that passes `--request-id` may repeat the command: a change
- * that was made is not made again, and the answer is the same as the first time.
+ * Request ids of commands. Every change is sent with an id, so a script that passes `--request-id` can safely repeat
+ * the command. A change that was already made is not made again, and gets the same answer as the first time.
  */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -9,8 +9,8 @@ import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
 import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 
 /**
- * A client whose changes carry ids derived from `given`. If the outcome of a change is unknown, the error names the command that
- * shows it.
+ * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the
+ * error names a command that shows the outcome.
  */
 export function withRequestIds(client: ApiClient, given: string = newRequestId()): ApiClient {
   let changes = 0;
@@ -30,7 +30,10 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
   };
 }
 
-/** `given` is the id of the whole command, which may have made other changes before this one. */
+/**
+ * Adds advice on how to check the result to the error of a change whose outcome is unknown. `given` is the id of the
+ * whole command, which may have made other changes before this one.
+ */
 function explained(
   error: unknown,
   verb: ApiVerb,

@@ -61,8 +61,8 @@ export async function withSession<T>(
 }
 
 /**
- * Limits the time for looking up host names. A process cannot end during a lookup, which takes 10 s or more without a name
- * server. The C library reads its limits from this variable; a value set by the user is kept.
+ * Limits the time for DNS lookups. A process cannot exit during a lookup, which takes 10 s or more if no name server
+ * answers. The C library reads its limits from RES_OPTIONS; a value set by the user is kept.
  */
 function boundNameLookups(timeoutMs: number): void {
   const attempts = 2;

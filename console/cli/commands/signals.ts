@@ -1,11 +1,11 @@
-/** Signals and output of long-running commands: when to stop, and what must never stop them. */
+/** Signal handling and log output for long-running commands, such as controllers and routers. */
 import { isatty } from 'node:tty';
 import type { LogFormat } from '../../../messaging/text/log-line.js';
 import { LogOutput } from '../../../messaging/text/log-output.js';
 import type { CommandContext } from './command.js';
 
 const standardError = 2;
-/** Longest wait for the last lines of the log. */
+/** Maximum time to wait for the last log lines to be written. */
 const flushMaxMs = 1_000;
 
 export interface Daemon {
@@ -20,9 +20,9 @@ export interface DaemonSettings {
 }
 
 /**
- * Runs a controller or a router. Tools that rotate logs or reload services send SIGHUP or SIGUSR1. By default the first would
- * end the process in a way that systemd counts as a success, and the second would open Node's debugger on a port. There is
- * nothing to reload, so both are ignored, unless SIGHUP means that the terminal of the log has closed.
+ * Runs a controller or a router. Tools that rotate logs or reload services send SIGHUP or SIGUSR1. By default, SIGHUP
+ * would end the process in a way that systemd counts as a success, and SIGUSR1 would open Node's debugger on a port.
+ * There is nothing to reload, so both are ignored, unless SIGHUP means that the terminal that shows the log has closed.
  */
 export async function runDaemon(
   context: CommandContext,
@@ -44,7 +44,8 @@ export async function runDaemon(
   try {
     await run({ stop, logOutput, logFormat: isText ? (hasColour ? 'coloured' : 'text') : 'json' });
   } finally {
-    // An exit waits for all threads, so only a signal ends a process whose write to the log blocks.
+    // If a write to the log is blocked, the process has to kill itself with a signal, because a normal exit waits for
+    // all threads.
     if (!(await logOutput.flush(flushMaxMs))) {
       process.removeAllListeners('SIGTERM');
       process.kill(process.pid, stop.aborted ? 'SIGTERM' : 'SIGKILL');
@@ -57,8 +58,8 @@ export async function runDaemon(
 const orphanStopMaxMs = 4_000;
 
 /**
- * A signal that is aborted by SIGINT or SIGTERM. With `exitWithParent` it is also aborted when standard input closes: only the
- * parent holds that pipe, so it closes however the parent ends.
+ * Returns an abort signal that fires on SIGINT or SIGTERM. With `exitWithParent`, it also fires when standard input
+ * closes. Only the parent holds that pipe open, so it closes no matter how the parent ends.
  */
 export function stopSignal({ out, signal }: CommandContext, exitWithParent: boolean): AbortSignal {
   if (!exitWithParent) return signal;

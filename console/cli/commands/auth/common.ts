@@ -32,11 +32,11 @@ export const folderSetting = setting({
   schema: path.default(defaultFolder),
 });
 
-/** Address of NATS for the registrar, and for testing whether a change has taken effect. */
+/** The NATS addresses that the registrar connects to, and that are used to test whether a change has taken effect. */
 export const reachSetting = setting({
   ...connectionSettings.nats,
   defaultText: 'the hosts of the deployment',
-  // Not `.optional()`: it would apply the default when the flag is absent.
+  // `.optional()` is not used here, because it would apply the default when the flag is absent.
   schema: z.union([z.undefined(), connectionSettings.nats.schema]),
 });
 
@@ -81,20 +81,20 @@ export function accessOf(given: Folder & { readonly acceptsUntested?: boolean })
   return { ...accessTo(openStore(directory), servers), tlsFirst, acceptsUntested };
 }
 
-/** In operator mode, revoking the key of a controller does not end all access of its host. */
+/** Warning shown in operator mode, where revoking the key of a controller does not end all access of its host. */
 export const remainingAccess =
   'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/security.md.';
 
 export interface Outcome {
-  /** True once every server was seen to have the change. */
+  /** The sentence to print if every server was confirmed to have the change. */
   readonly done: string;
-  /** True before that. */
+  /** The sentence to print otherwise. */
   readonly pending: string;
   /** In operator mode, the command that tests the servers again, with its flags. */
   readonly again?: Repetition;
 }
 
-/** The first line has a tick only if every server was tested. */
+/** Formats the result of a change. The first line has a check mark only if every server was tested. */
 export function appliedLines(out: Output, access: Access, applied: Applied, outcome: Outcome): readonly string[] {
   const tested = testedSentence(applied);
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
@@ -103,10 +103,10 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
 }
 
-/** The command that repeats a change, with further options, each of which begins with a space. */
+/** Returns the command line that repeats a change. Each of the additional `options` must begin with a space. */
 export type Repetition = (options?: string) => string;
 
-/** In operator mode, how to complete a revocation that not every server was seen to enforce. */
+/** Returns advice, in operator mode, on how to complete a revocation that was not confirmed on every server. */
 export function adviceLines(access: Access, applied: Applied, command?: Repetition): readonly string[] {
   const { dirAndNats } = flagsOf(access);
   const again = command ?? ((options = '') => `quorate auth push${dirAndNats}${options}`);
@@ -130,12 +130,18 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
   ];
 }
 
-/** With static keys, a change that waits to be copied is the normal case, and no failure. */
+/**
+ * Returns the exit code for a change. With static keys, it is normal that the change still has to be copied to the
+ * servers, so that does not count as a failure.
+ */
 export function exitCodeOf({ deployment }: Access, { seen }: Applied): ExitCode {
   return seen === true || !isOperatorMode(deployment) ? 0 : 1;
 }
 
-/** Static keys. @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before. */
+/**
+ * With static keys, fails if a reload had no effect.
+ * @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before.
+ */
 export function refuseWithoutEffect({ deployment }: Access, applied: Applied, what: string): void {
   if (applied.seen !== false || isOperatorMode(deployment)) return;
   throw new FolderError(
@@ -157,7 +163,8 @@ export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Ident
     shellOption(isOperator ? 'creds-file' : 'nkey-seed-file', keyPathOf(access, who)),
     shellOption('tls-ca', store.authorityFile),
     ...(access.tlsFirst === true ? ['--tls-first'] : []),
-    // Any controller may become the leader, which enrols the routers.
+    // Every controller needs the signing key, because the leader enrols routers and any controller may become the
+    // leader.
     ...(isOperator && who.role === 'controller'
       ? [shellOption('router-signing-key-file', signingKeyFile(store, 'router'))]
       : []),

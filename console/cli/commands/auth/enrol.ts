@@ -1,4 +1,4 @@
-/** `quorate auth enrol` and `quorate auth serve`: routers enrol with a key that they make themselves. */
+/** `quorate auth enrol` and `quorate auth serve`: let routers enrol with a key that they generate themselves. */
 
 import { readFileSync } from 'node:fs';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
@@ -74,7 +74,8 @@ export const authEnrolCommand = defineFolderCommand({
       cluster: deployment.cluster,
       router: given.name,
       servers,
-      // A generated leaf node greets before the handshake.
+      // A leaf node with a generated configuration sends its greeting before the TLS handshake, so `tlsFirst` does not
+      // apply to it.
       tlsFirst: (given.tlsFirst && (given.routerServers !== undefined || ofLeaves.length === 0)) || undefined,
       ...key,
       authority: readFileSync(store.authorityFile, 'utf8'),

@@ -71,7 +71,7 @@ export const authAddCommand = defineFolderCommand({
     const folder = accessOf(given);
     const applied = await addKey(folder, { role, name, access }, given.publicKey, Date.now());
     refuseWithoutEffect(folder, applied, `${role} ${name} may not connect yet`);
-    // The controllers would go on refusing a router that was revoked before.
+    // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
     if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name))
       await withControllers(folder, (client) => markEnrolled(client, name));
     const seedFile = given.publicKey === undefined ? keyPathOf(folder, given) : null;
@@ -119,7 +119,7 @@ export const authListCommand = defineFolderCommand({
   },
 });
 
-/** The record, with the routers that the controllers have enrolled. */
+/** Returns the deployment record, extended with the routers that the controllers have enrolled. */
 async function withEnrolled(out: Output, access: Access): Promise<Deployment> {
   const { deployment } = access;
   if (!isOperatorMode(deployment)) return deployment;

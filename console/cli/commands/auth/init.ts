@@ -187,7 +187,10 @@ export const authInitCommand = defineFolderCommand({
   },
 });
 
-/** Runs before the folder is created, because a half-made folder would refuse the corrected command. */
+/**
+ * Rejects a name that would be used twice. This runs before the folder is created, because a half-created folder would
+ * make the corrected command fail.
+ */
 function refuseSharedName(names: readonly string[]): void {
   const twice = names.find((name, place) => names.indexOf(name) < place);
   if (twice === undefined) return;
@@ -196,7 +199,7 @@ function refuseSharedName(names: readonly string[]): void {
   });
 }
 
-/** Returns the folders for the NATS hosts. */
+/** Creates the deployment and its identities. Returns the folders that are to be copied to the NATS hosts. */
 async function create(
   store: AuthStore,
   mode: KeyMode,

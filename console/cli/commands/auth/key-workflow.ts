@@ -1,6 +1,7 @@
 /**
- * The workflow that takes a key from a controller, on the command line: plan, checks, confirmation and progress. If the cluster
- * cannot run an operation, the key is still revoked after this machine's checks, because a stolen key must end without a quorum too.
+ * The command-line side of the workflow that revokes or rotates a controller's key: plan, checks, confirmation and
+ * progress. If the cluster cannot run an operation, the key is still revoked after the local checks, because it must be
+ * possible to revoke a stolen key without a quorum.
  */
 
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -35,18 +36,21 @@ export type KeyWorkflowSettings = SettingValues<typeof keyWorkflowSettings>;
 
 export interface KeyPlan {
   readonly parameters: KeyParameters;
-  /** Of this machine and of the leader. */
+  /** The findings of the local checks and of the leader's checks. */
   readonly findings: readonly Finding[];
   /** The leader's plan, or the reason why there will be no operation. */
   readonly operation: OperationPlan | string;
-  /** The command that overrides the checks, if it is not the present one. */
+  /** The command to suggest for overriding the checks, if it differs from the running command. */
   readonly overriddenBy?: Repetition;
 }
 
-/** The id of the operation; null if there was none. */
+/** A result with the id of the operation that produced it. The id is null if no operation was run. */
 export type Recorded<Result> = Result & { readonly operation: string | null };
 
-/** `own`: the findings that need the folder, or that must be known without a leader. */
+/**
+ * Plans the revocation of a controller's key, and merges the leader's findings with `own`. `own` contains the findings
+ * of the local checks, which need the key folder or must be available without a leader.
+ */
 export async function planKeyLoss(
   { out }: CommandContext,
   access: Access,
@@ -70,13 +74,13 @@ export async function planRevocation(context: CommandContext, access: Access, id
     : `Remove ${id} before you revoke its key: \`quorate members remove ${shellOperands(id)}\`.`;
   if (!wasRevoked(access.deployment, { role: 'controller', name: id }))
     return planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) });
-  // A repeated revocation only brings it to the servers that were away, so no check may stop it.
+  // Repeating a revocation only delivers it to the servers that were unreachable, so a failed check must not block it.
   const plan = await planKeyLoss(context, access, { parameters, facts, own: [] });
   const failed = failureIn(plan.findings);
   return failed === undefined ? plan : { parameters, findings: [], operation: failed.sentence };
 }
 
-/** The last line of a result. */
+/** Returns the last line of a result, which names the operation. Returns no line if no operation was run. */
 export function operationLines({ operation }: Recorded<Applied>): readonly string[] {
   return operation === null ? [] : [`  operation ${operation}`];
 }
@@ -95,7 +99,7 @@ function linesOf(out: Output, access: Access, verbose: boolean, plan: KeyPlan): 
 
 const withoutOperation = (reason: string): string => `This does not run as an operation: ${reason.replace(/\.$/, '')}.`;
 
-/** `plan`: for a change that takes no key from a controller, only its title. */
+/** Prints the plan of a dry run. If the change revokes no controller key, `plan` is only the title of the change. */
 export function showDryRun(out: Output, access: Access, given: KeyWorkflowSettings, plan: KeyPlan | string): ExitCode {
   const findings = typeof plan === 'string' ? [] : plan.findings;
   const mayRun = failureIn(findings) === undefined;
@@ -136,12 +140,15 @@ async function passChecks(
   refuseFailed(given, plan);
   refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
   if (findings.every(({ outcome }) => outcome === 'ok')) return;
-  // Scripts for static keys have never had to give --yes.
+  // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
   const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && !isOperatorMode(access.deployment));
   await confirm(out, { word: node, purpose: `cut ${node} off`, yes, signal });
 }
 
-/** Shows the plan, asks for confirmation if a check has not passed, and calls `change` when the operation has reached that step. */
+/**
+ * Revokes a controller's key by calling `change`. It first shows the plan, and asks for confirmation if a check has not
+ * passed. If an operation runs, `change` is called when the operation reaches its revocation step.
+ */
 export async function takeKey<Result extends Applied>(
   context: CommandContext,
   access: Access,

@@ -1,4 +1,4 @@
-/** `quorate auth revoke` and `quorate auth push`: take keys away, and bring the NATS servers up to date. */
+/** `quorate auth revoke` and `quorate auth push`: revoke keys, and bring the NATS servers up to date. */
 
 import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -86,7 +86,7 @@ export const authRevokeCommand = defineFolderCommand({
 
 /** @throws QuorateError `not-found` */
 async function refuseUnknown({ deployment }: Access, role: (typeof revocable)[number], name: string): Promise<void> {
-  // In operator mode, routers are known to the model, and a revocation can be repeated.
+  // In operator mode, routers are recorded in the model rather than in the folder, and a revocation may be repeated.
   if (isOperatorMode(deployment) && (role === 'router' || wasRevoked(deployment, { role, name }))) return;
   if (role === 'router' && hasToken(deployment, name)) return;
   if (role === 'leaf') (await operatorMode()).knownLeaf(deployment, name);
@@ -116,7 +116,7 @@ function report(
   const isUntold = marked instanceof QuorateError;
   const refusedToo = marked === null || isUntold ? '' : '; the controllers refuse it';
   refuseWithoutEffect(access, applied, `${role} ${name} may still connect${refusedToo}`);
-  // Without the model, keys that the controllers have signed may be missing from the revocation.
+  // If the model could not be reached, the revocation may miss keys that the controllers have signed.
   const isIncomplete = isUntold && isOperatorMode(access.deployment);
   const seen = isIncomplete && applied.seen === true ? null : applied.seen;
   const code = exitCodeOf(access, { ...applied, seen });

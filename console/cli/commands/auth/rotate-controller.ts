@@ -1,4 +1,7 @@
-/** Replaces the key of a controller. Wherever that is possible, the controller moves to its new key before the old one ends. */
+/**
+ * Replaces the key of a controller. Where possible, the controller switches to its new key before the old key is
+ * revoked.
+ */
 
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -40,7 +43,10 @@ function readsFolder(access: Access, who: Who, { key }: ControllerFacts): boolea
 
 const readAgain = (access: Access): Access => ({ ...access, deployment: access.store.read() });
 
-/** The findings if the controller's file does not hold the key that remains. */
+/**
+ * Returns the findings for a rotation that cuts the controller off, because its key file does not contain the key that
+ * stays valid.
+ */
 function lossFindings(access: Access, id: string, facts: ControllerFacts): readonly Finding[] {
   const { deployment } = access;
   const rotate = (flag: string): string =>
@@ -55,7 +61,8 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
     ...(isCutOffForGood ? reloadFindings(id, facts.serverVersion, deployment.hosts.length, remedy) : []),
   ];
   if (facts.key !== 'older') return findings;
-  // It may well have the new file, but cannot say so, and reconnects only when it is restarted or cut off.
+  // A controller of an older version may already have the new file, but cannot report that, so failures become
+  // warnings. It reconnects only when it is restarted or cut off.
   return findings.map((each) =>
     each.outcome === 'ok'
       ? each
@@ -86,12 +93,15 @@ export async function planRotation(
   const facts = await context.out.during('Asking the controllers', askControllers(access, name));
   const getsNextKey = storesItsKey(access, facts) || readsFolder(access, given, facts);
   const endsInUse = dropOld ? keyInFile(facts) !== publicKey : !keepOld && !getsNextKey;
-  // A third key ends one of the two that an unfinished rotation has left.
+  // An unfinished rotation leaves two valid keys, and adding a third revokes one of them.
   const endsUnknown = previousKey !== null && ![publicKey, previousKey].includes(keyInFile(facts) ?? '');
   return planFor(context, access, name, facts, endsInUse || endsUnknown);
 }
 
-/** Ends the older of two keys. If the controller's file holds the newer one, it reconnects with that first. */
+/**
+ * Revokes the older of two keys. If the controller's key file contains the newer key, the controller first reconnects
+ * with that key.
+ */
 async function endOldKey(
   context: CommandContext,
   access: Access,
@@ -117,7 +127,7 @@ export async function rotateController(
   if (dropOld && previousKey === null) return { ...(await dropOldKey(access, given, Date.now())), operation: null };
   const facts = await context.out.during('Asking the controllers', askControllers(access, name));
   if (dropOld) return endOldKey(context, access, given, facts);
-  // After an unfinished rotation there are two keys, and only the one in use can stay beside the next.
+  // After an unfinished rotation there are two valid keys. Only the key in use can stay valid alongside the next key.
   if (previousKey === null || keyInFile(facts) === previousKey)
     return giveNextKey(context, access, given, { facts, kept: previousKey ?? publicKey });
   refuseWithoutEffect(access, await endOldKey(context, access, given, facts), `the old key of ${name} still works`);
@@ -138,7 +148,8 @@ async function giveNextKey(
       isOnHost ? rotateOnHost(guarded, given, kept) : addNextKey(guarded, given, { kept: null }, Date.now());
     return takeKey(context, access, given, await planFor(context, access, name, facts, !isOnHost), revoke);
   }
-  // The old key ends only if the controller is seen to have the new one. The other checks need not wait for that.
+  // The old key is revoked only once the controller is confirmed to have the new key. The other checks do not depend on
+  // that, so run them first.
   refuseFailed(given, await planFor(context, access, name, facts, false));
   refuseWithoutEffect(access, await addNextKey(access, given, { kept }, Date.now()), 'the new key is not accepted yet');
   const withBoth = readAgain(access);
@@ -150,7 +161,10 @@ async function giveNextKey(
   }
 }
 
-/** The record names the new key before its JWT exists, so that a later revocation finds it even if this command is interrupted. */
+/**
+ * Rotates a key that the controller generates and stores on its own host. The new key is added to the deployment record
+ * before its JWT is signed, so that a later revocation finds the key even if this command is interrupted.
+ */
 async function rotateOnHost(access: Access, who: Who, kept: string): Promise<Applied> {
   const { store, deployment } = access;
   const publicKey = await createKeyOn(access, who.name);

@@ -75,7 +75,7 @@ export const authRotateCommand = defineFolderCommand({
   },
 });
 
-/** @throws QuorateError `not-found` if the identity is unknown, or its key was not made here. */
+/** @throws QuorateError `not-found` if the identity is unknown, or its key was not generated in this folder. */
 function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSettings): void {
   const isOperator = isOperatorMode(access.deployment);
   if (isOperator && role === 'router' && identityOf(access.deployment, role, name) === undefined)

@@ -22,7 +22,10 @@ export const checkGroup = defineGroup({
   ],
 });
 
-/** The id of a service, where `quorate node` or `quorate router` would find it. */
+/**
+ * A hidden setting that reads the id of a service from the same variable and config key as `quorate node` or
+ * `quorate router`.
+ */
 const configuredId = (env: string, key: string) =>
   setting({
     env,
@@ -42,7 +45,10 @@ interface Named {
   readonly credsFile?: string | undefined;
 }
 
-/** Whose credentials are tested. Unless they say so themselves, those of a context or with --as are an operator's. */
+/**
+ * Determines the role and name of the owner of the tested credentials. Credentials from a context, or used with --as,
+ * are assumed to be an operator's, unless the creds file names its owner.
+ */
 function holderOf(given: Named, isContext: boolean): { readonly role: Role; readonly name: string } {
   const held = holderOfCreds(given.credsFile);
   if (held !== null && (given.id ?? given.as ?? held.name) === held.name)

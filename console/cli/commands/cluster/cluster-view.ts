@@ -20,19 +20,28 @@ export interface ClusterView {
   readonly rows: readonly MemberRow[];
 }
 
-/** Controllers answer within a round trip; those that need longer count as absent. */
+/** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
 const collectMs = 500;
-/** A standalone controller on a slow disk answers only between two syncs, each of which may take two seconds. */
+/**
+ * How long to wait for the first status. A standalone controller on a slow disk answers only between two syncs, each of
+ * which may take two seconds.
+ */
 const firstAnswerMaxMs = 3_000;
 const operationsMax = 5;
-/** A leader without a quorum does not answer this request, so show the status without operations after this time. */
+/**
+ * Timeout for listing operations. A leader without a quorum does not answer that request, so the status is then shown
+ * without operations.
+ */
 const operationsMaxMs = 1_000;
 
 export async function readCluster(client: ApiClient, cluster: string): Promise<ClusterView> {
   return viewOf(factsOf(await collectStatuses(client), cluster));
 }
 
-/** Waits longer only while no controller has answered. If nobody listens at all, NATS says so at once. */
+/**
+ * Collects statuses for `collectMs`, and keeps waiting after that only until the first one arrives. If there are no
+ * subscribers at all, NATS reports that immediately.
+ */
 async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
   const found = new Map<string, NodeStatus>();
   const first = Promise.withResolvers<void>();

@@ -1,4 +1,7 @@
-/** The clusters that the console can switch to: it lists the contexts, checks the health of each, and connects to one. */
+/**
+ * The clusters that the console can switch to. This module lists the contexts, checks the health of each cluster, and
+ * provides the settings for connecting to it.
+ */
 import { toQuorateError } from '../../../../messaging/errors.js';
 import type { Clusters, Origin } from '../../../state/clusters.js';
 import { clientSettings } from '../../config/common.js';
@@ -14,8 +17,8 @@ import { readCluster } from './cluster-view.js';
 const lookMaxMs = 3_000;
 
 /**
- * Connection settings from a context. Of the flags and environment variables only --insecure, the password and the token apply,
- * because the others describe the first cluster.
+ * Returns the connection settings of a context. Among the flags and environment variables, only --insecure, the
+ * password and the token apply, because the others describe the cluster with which the console was started.
  */
 export function settingsOf({ env }: Pick<CommandContext, 'env'>, name: string, insecure: boolean) {
   const path = contextsPath(env);

@@ -1,4 +1,4 @@
-/** `quorate events`: shows events as they happen, and those that the controllers keep. */
+/** `quorate events`: shows live events, and past events that the controllers have stored. */
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -147,7 +147,7 @@ interface Wanted {
   readonly count: number | undefined;
 }
 
-/** Bound on past events, which are gathered before they are shown. */
+/** Maximum number of past events, which are all collected in memory before they are shown. */
 const pastEventsMax = 50_000;
 /** Number of recent events whose keys are kept to detect duplicates. */
 const keysMax = 10_000;
@@ -215,7 +215,10 @@ async function follow({ client }: Session, show: (event: QuorateEvent) => void, 
   stop();
 }
 
-/** Subscribes before reading the past, so that no event is missed. The printer drops duplicates. */
+/**
+ * Shows past events, and then live events unless `once` is set. It subscribes before it reads the past, so that no
+ * event is missed; the printer drops the duplicates.
+ */
 async function replay(
   { client }: Session,
   readBefore: () => Promise<void>,
@@ -242,7 +245,7 @@ async function replay(
 
 const pageLimit = 500;
 
-/** Shows what the controllers remember, oldest first. */
+/** Shows the past events that the controllers have stored, oldest first. */
 async function readPast(
   { out }: CommandContext,
   { client }: Session,
@@ -273,7 +276,7 @@ async function readChanges(
   }
 }
 
-/** An index needs a timeline: assume the one that the controllers have now. */
+/** Turns an index into a position, assuming that it refers to the controllers' current timeline. */
 async function positionAt(client: ApiClient, index: number): Promise<Position> {
   const { position } = await client.request('model.changes', { after: null, limit: 1 });
   return { ...position, index };

@@ -1,4 +1,7 @@
-/** `quorate incidents`: what went wrong, when it ended, and why, from the events that the controllers keep. */
+/**
+ * `quorate incidents`: shows what went wrong, when it ended, and why, based on the events that the controllers have
+ * stored.
+ */
 
 import { readIncidents } from '../../../../messaging/history/read.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';

@@ -1,4 +1,4 @@
-/** `quorate snapshot save`: brings a new snapshot from a controller to this machine, and verifies it here. */
+/** `quorate snapshot save`: downloads a new snapshot from a controller, and verifies it locally. */
 import { createHash } from 'node:crypto';
 import { lstatSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
@@ -48,11 +48,12 @@ export const snapshotSaveCommand = defineCommand({
     const path = resolve(given.file);
     refuseTarget(given.file, path, given.force);
     const unfinished = `${path}.${process.pid}.unfinished`;
-    // The file is created first, so that a path that cannot be written costs the controller nothing.
+    // Create the file first, so that the controller does no work if the path is not writable.
     const file = await open(unfinished, 'wx', 0o600).catch((error: unknown) => {
       throw toQuorateError(Object.assign(error as Error, { path }));
     });
-    // A signal may end the process while it waits for the controller, so that `finally` never runs.
+    // Also delete the file on exit, because a signal may end the process while it waits for the controller, and
+    // `finally` then never runs.
     const discard = (): void => rmSync(unfinished, { force: true });
     process.once('exit', discard);
     try {
@@ -105,7 +106,8 @@ function fetchInto(
       await receive(file, context, client, download);
       return download;
     } finally {
-      // Lets the controller delete its copy now. If this request is lost, it does so after a minute.
+      // Reading at the end of the file lets the controller delete its copy now. If this request is lost, the controller
+      // deletes the copy after a minute.
       const end = { id: download.id, offset: download.sizeBytes };
       await client.request('snapshot.read', end, { node, retry: false, timeoutMs: 1_000 }).catch(() => undefined);
     }
@@ -163,10 +165,13 @@ async function receive(
     );
 }
 
-/** A piece whose answer is lost is requested again after this time. */
+/** If no answer to the request for a chunk arrives within this time, the chunk is requested again. */
 const pieceAttemptMs = 3_000;
 
-/** These requests leave nothing behind, so an unanswered one needs no advice on how to check its outcome. */
+/**
+ * Rethrows the error of an unanswered request as a plain timeout. These requests have no lasting effect, so the usual
+ * advice on how to check their outcome does not apply.
+ */
 function notSaved(error: unknown): never {
   const { details, message } = toQuorateError(error);
   if (details?.['mayBeDone'] !== true) throw error;
@@ -176,7 +181,10 @@ function notSaved(error: unknown): never {
   });
 }
 
-/** The checksum of the transfer does not show whether the controller wrote a sound file, so this reads all of it. */
+/**
+ * Reads and verifies the whole snapshot. The checksum of the transfer does not show whether the controller wrote a
+ * valid file.
+ */
 async function verify({ out }: CommandContext, path: string): Promise<void> {
   const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');
   try {

@@ -17,7 +17,7 @@ import { withSession } from '../session.js';
 import { readCluster } from './cluster-view.js';
 import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
-/** A million entities take half a minute to write, and as long to read. */
+/** Timeout for writing or reading a whole snapshot. Either takes half a minute for a million entities. */
 export const wholeFileMaxMs = 300_000;
 
 export const nodeSetting = (describe: string, defaultText: string) =>

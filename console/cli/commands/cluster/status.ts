@@ -58,13 +58,13 @@ export const statusCommand = defineCommand({
   },
 });
 
-/** The details that statuses do not carry. */
+/** Details that are not part of the statuses, and are therefore requested from the leader. */
 interface FromLeader {
   readonly operations: readonly OperationView[];
   readonly entities: Rejections['entities'];
 }
 
-/** A leader that does not answer in this time must not delay the status. */
+/** Timeout for reading the routers' rejections, so that an unresponsive leader does not delay the status. */
 const rejectionsMaxMs = 1_000;
 
 async function askLeader(client: ApiClient, view: ClusterView): Promise<FromLeader> {
@@ -106,7 +106,7 @@ function shown(
   };
 }
 
-/** Lists the raised feature gates, which an older controller could not follow. */
+/** Lists the raised feature gates, that is, the features in use that an older controller would not support. */
 function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
   const gates = rows.find((row) => row.leads)?.record?.status.gates ?? [];
   if (gates.length === 0) return [];
@@ -114,7 +114,10 @@ function gateLines(out: Output, { rows }: ClusterView): readonly string[] {
   return ['', ...[first, ...rest.map((line) => `  ${line}`)].map((line) => out.style('dim', line))];
 }
 
-/** The command that matches the key which the console offers for this reason. */
+/**
+ * Returns the remedy for a reason. For an operation, it adds the command that corresponds to the key that the console
+ * offers.
+ */
 function remedyOf(context: CommandContext, { code, remedy, operation, resumable }: Reason): string {
   if (code === 'operation-running') return `${remedy}  ${followUp(context, 'operations watch', operation ?? 'ID')}`;
   if (code === 'operation-failed')

@@ -23,7 +23,7 @@ import { type CommandContext, defineCommand } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
 import { readCluster } from './cluster-view.js';
 
-/** Only the end of a long log is included. */
+/** Maximum number of bytes to include from each log. A longer log is cut to its end. */
 const logBytesMax = 8 * 1_024 * 1_024;
 const eventsMax = 20_000;
 const statusesMax = 5_000;
@@ -139,8 +139,8 @@ class Bundle {
 }
 
 /**
- * Removes credentials in addresses, private keys, tokens and values named like a password from any text. Quotes are kept, also
- * escaped ones within JSON, so that JSON stays valid.
+ * Redacts secrets in any text: credentials in addresses, private keys, tokens, and values whose name suggests a
+ * password. Quotes are kept, including escaped quotes within JSON, so that JSON stays valid.
  */
 export function withoutSecrets(text: string): string {
   return text
@@ -169,7 +169,7 @@ function about({ cluster }: ClientSettings) {
   };
 }
 
-/** The settings of the command itself. For a secret, only that it was given. */
+/** Returns the settings of this command. For a secret, it records only whether a value was given. */
 function configurationOf({ env }: CommandContext, given: ClientSettings) {
   const isGiven = (value: unknown): string | null => (value === undefined ? null : 'given');
   return {

@@ -57,7 +57,7 @@ export const verifyCommand = defineCommand({
       const { agreeing, differing } = minorityOf(compared);
       const agree =
         compared.groups.length === 1 && (compared.groups[0]?.nodes.length ?? 0) > Math.min(1, members.length - 1);
-      // Tell the leader the result, so that it raises the alarm for differing models, or clears it.
+      // Ask the leader to compare the models too, so that it raises or clears the alarm for differing models.
       const isAlarmed = view.rows.some(({ record }) =>
         record?.status.alarms.some(({ code }) => code === 'model-differs'),
       );

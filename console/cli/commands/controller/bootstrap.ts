@@ -11,7 +11,7 @@ import { understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings } from '../operations/operation-flow.js';
 import { withSession } from '../session.js';
 
-/** Controllers answer within a round trip; those that need longer count as absent. */
+/** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
 const collectMs = 500;
 
 export const bootstrapCommand = defineCommand({
@@ -60,7 +60,10 @@ export const bootstrapCommand = defineCommand({
   },
 });
 
-/** @throws QuorateError unless enough controllers wait to form a cluster, and no member is heard. */
+/**
+ * Returns the blank controllers that are waiting to form a cluster.
+ * @throws QuorateError if too few controllers are waiting, or if a member of an existing cluster has answered.
+ */
 function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
   const member = heard.find(({ clusterId }) => clusterId !== null);
   if (member !== undefined)
@@ -77,7 +80,7 @@ function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
 }
 
 async function clusterIdOfLeader(client: ApiClient, signal: AbortSignal): Promise<string | null> {
-  // Only a leader that has committed an entry answers this.
+  // Only a leader that has committed an entry answers this request.
   const { leader } = await client.request('members.list', {}, { signal });
   return (await client.request('status.get', {}, { node: leader, signal })).clusterId;
 }

@@ -95,7 +95,7 @@ export const nodeCommand = defineCommand({
       group: 'Options',
       describe: 'NATS servers through which routers reach this controller',
       defaultText: '--nats',
-      // Routers ignore credentials in an address, and everybody may read these addresses.
+      // Strip credentials from the addresses, because routers ignore them and anyone may read these addresses.
       schema: z.preprocess(withoutUserInfo, list(anyText).optional()),
     }),
     routerSigningKeyFile: setting({
@@ -272,7 +272,8 @@ export const nodeCommand = defineCommand({
         { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
       );
     }
-    // Routers learn the addresses of controllers, and those of earlier releases cannot use a list with a WebSocket.
+    // Reject WebSocket addresses, because they would be passed on to routers, and routers of earlier releases cannot
+    // use a list that contains one.
     const webSocket = [...given.nats, ...(given.advertise ?? [])].find((server) => /^wss?:/.test(server));
     if (webSocket !== undefined)
       throw new QuorateError('invalid-config', `a controller cannot use the WebSocket ${webSocket}`, {
@@ -315,7 +316,7 @@ export const nodeCommand = defineCommand({
         logFormat,
         logOutput,
       });
-      // A controller waits for a NATS server without limit, but a stop signal ends the wait.
+      // A controller waits indefinitely for a NATS server, so let the stop signal end the wait.
       const controller = await Promise.race([starting, aborted(stop)]);
       if (controller === undefined) return;
       const onStop = (): void => void controller.stop();
@@ -326,7 +327,11 @@ export const nodeCommand = defineCommand({
   },
 });
 
-/** Otherwise a wrong file would show only when this controller leads and a router enrols. @throws QuorateError `invalid-config` */
+/**
+ * Checks the router signing key at startup. Without this check, a wrong file would be noticed only when this controller
+ * is the leader and a router enrols.
+ * @throws QuorateError `invalid-config`
+ */
 async function checkSigningKey(file: string | undefined, credsFile: string | undefined): Promise<void> {
   if (file === undefined) return;
   if (credsFile === undefined)

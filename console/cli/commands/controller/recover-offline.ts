@@ -79,7 +79,7 @@ export async function recoverOffline(
   return 0;
 }
 
-/** Describes the directory as the only survivor, in the form that the report of a recovery needs. */
+/** Builds a recovery view in which this directory is the only survivor, for use in the recovery report. */
 function aloneWith(
   held: RecoverableDirectory,
   figures: Pick<Survivor, 'entities' | 'lastChangeAt'>,

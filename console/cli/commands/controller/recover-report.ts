@@ -40,7 +40,7 @@ const timeOf = (at: number | null): string => (at === null ? '-' : formatTime(at
 const entities = (count: number): string => plural(count, 'entity');
 const committed = (count: number): string => plural(count, 'committed entry');
 
-/** Possible losses that the operator must know before confirming. */
+/** Describes the possible data losses, which the operator must know about before confirming. */
 export function mayBeLost(view: RecoveryView, chosen: Survivor, now = Date.now()): readonly string[] {
   const { everything, voters, majority, elsewhere, damaged } = keptByRecovery(view, chosen);
   const sentences: string[] = [];
@@ -72,7 +72,10 @@ export function mayBeLost(view: RecoveryView, chosen: Survivor, now = Date.now()
   return sentences;
 }
 
-/** Quantifies the losses, from controllers that hold more and from the last statuses of silent ones. */
+/**
+ * Quantifies the losses, based on the survivors with newer logs and on the last known statuses of unreachable
+ * controllers.
+ */
 function knownLosses(view: RecoveryView, chosen: Survivor, now: number): string {
   const more = (commit: number): string => committed(Math.max(0, commit - chosen.lastIndex));
   const heard = view.survivors

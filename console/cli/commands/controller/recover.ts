@@ -27,9 +27,12 @@ import { confirmNode, type Given } from './recover-confirm.js';
 import { recoverOffline } from './recover-offline.js';
 import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-report.js';
 
-/** Longer than a round trip needs, because an overlooked controller could hold newer data. */
+/**
+ * How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have
+ * newer data.
+ */
 const collectMs = 1_500;
-/** A million entities take about half a minute. */
+/** Timeout for the recovery, which takes about half a minute for a million entities. */
 const recoveryMaxMs = 300_000;
 const leadMaxMs = 30_000;
 const pollMs = 100;
@@ -172,7 +175,7 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
   return 0;
 }
 
-/** For a repeated command: the controller that the first attempt chose. */
+/** Returns the controller that an earlier run with this request id recovered, or null if there was no such run. */
 async function recoveredBy(client: ApiClient, requestId: string): Promise<string | null> {
   const operation = await client
     .request('operation.get', { id: requestId }, { timeoutMs: collectMs })
@@ -181,7 +184,7 @@ async function recoveredBy(client: ApiClient, requestId: string): Promise<string
   return parameters !== undefined && isKnown(parameters) && parameters.workflow === 'recover' ? parameters.node : null;
 }
 
-/** A command that can be pasted. */
+/** Returns the command line that recovers from this survivor, ready to be pasted. */
 function commandFor({ node, removed }: Survivor): string {
   return `quorate recover ${shellOperands(node, removed ? ' --from-removed' : '')}`;
 }
@@ -214,7 +217,7 @@ async function untilItLeads(client: ApiClient, node: string, id: string): Promis
     const status = await client.request('status.get', {}, { node }).catch(() => null);
     const leadsAlone = status?.raft?.role === 'leader' && status.raft.configuration.voters.length === 1;
     if (leadsAlone && (await isVerified(client, id))) return;
-    // A status that is missing was already awaited for the whole of --timeout.
+    // Give up at once if there is no status, because that request has already waited for the whole --timeout.
     if (status === null || performance.now() > deadline) {
       throw new QuorateError('operation-failed', `${node} was recovered, but does not lead yet`, {
         remedy: `See its log, and \`quorate status\`.`,
@@ -225,8 +228,8 @@ async function untilItLeads(client: ApiClient, node: string, id: string): Promis
 }
 
 /**
- * Whether the record of the recovery is finished, so that another operation may begin. Controllers of older versions keep no
- * record.
+ * Whether the recovery's operation record is finished, so that another operation may begin. Controllers of older
+ * versions keep no such record, so a missing record counts as finished.
  */
 async function isVerified(client: ApiClient, id: string): Promise<boolean> {
   try {

@@ -39,7 +39,7 @@ export const resetCommand = defineCommand({
     const { out } = context;
     const directory = resolve(given.dataDirectory);
     const storage = await loadStorage();
-    // The first look must not create any file, not even the lock.
+    // The first inspection must not create any file, not even the lock file.
     const first = storage.inspectDirectory(directory);
     if (!first.exists) throw noSuchDirectory(directory);
     if (first.locked) throw inUse(directory);

@@ -53,7 +53,8 @@ export const restoreFromSettings = {
     defaultText: 'default; with --from that of the file',
     schema: text(identifierSchema).optional(),
   }),
-  // Other sources of a first model, which may also be set for the next start.
+  // These settings name other sources of the initial model. They are read only to detect a conflict with --from,
+  // because they may be configured for the next start.
   bootstrap: setting({
     env: 'QUORATE_BOOTSTRAP',
     key: 'node.bootstrap',
@@ -122,7 +123,10 @@ export async function restoreFrom(context: CommandContext, given: RestoreFromSet
   return 0;
 }
 
-/** Runs `check` with the credentials of an operator or of the controller. Returns whether the controller can use them. */
+/**
+ * Runs `check` with the given credentials, which may be an operator's or the controller's. Returns whether the
+ * controller can connect with them.
+ */
 async function withEitherKey(
   context: CommandContext,
   given: ClientSettings,
@@ -141,7 +145,7 @@ async function withEitherKey(
   return asController === null;
 }
 
-/** Refuses other configured sources of a first model, because the next start would ignore them without a word. */
+/** Fails if another source of the initial model is configured, because the next start would silently ignore it. */
 function refuseOtherSources({ bootstrap, standalone, restoreFrom: other }: RestoreFromSettings, file: string): void {
   const others = [
     ...(bootstrap ? ['bootstrap'] : []),
@@ -164,7 +168,7 @@ interface Told {
   /** The options that the operator must add to `start`. */
   readonly missing: readonly string[];
   readonly found: SnapshotFile;
-  /** Null for a dry run. */
+  /** The id and position of the new cluster; null for a dry run. */
   readonly restored: { readonly clusterId: string; readonly position: Position } | null;
 }
 
@@ -216,7 +220,10 @@ function tell({ out }: CommandContext, { found, restored, ...about }: Told): voi
   );
 }
 
-/** Repeats the options of the connection that a controller can use. Secrets have no flags, so none is printed. */
+/**
+ * Builds the command line that starts the restored controller, with those connection options of this command that a
+ * controller can use. Secrets have no flags, so none is printed.
+ */
 function startCommandOf(
   { target, env }: CommandContext,
   given: RestoreFromSettings & { readonly isOwnKey: boolean },
@@ -234,7 +241,8 @@ function startCommandOf(
   const keyFlag = given.credsFile === undefined ? '--nkey-seed-file' : '--creds-file';
   const missing = [
     ...(given.isOwnKey ? [] : [`${keyFlag} with the key of ${nodeId}`]),
-    // The secrets of the NATS tools do not apply beside --nats.
+    // A password or token from the settings of the NATS tools is ignored once --nats is given, so it must be passed in
+    // a file.
     ...(['password', 'token'] as const)
       .filter((secret) => given[secret] !== undefined && !env[connectionSettings[secret].env ?? ''])
       .map((secret) => `--${secret}-file`),

@@ -1,6 +1,7 @@
 /**
- * The routers of a demo: copies of the example router, each on a loopback address of its own, so that all can open the same
- * port. One of them has the port in use to which the example's files move the config, and so rejects that change.
+ * The routers of a demo. They are copies of the example router, each on its own loopback address so that all can listen
+ * on the same port. The example's files move the config to another port. One router already has that port in use, and
+ * therefore rejects the change.
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -13,25 +14,28 @@ export const fleetFolder = join(exampleFolder, 'fleet');
 export const proxyConfigId = 'web-proxy';
 
 const firstPort = 8080;
-/** The two ports in the example's `web-proxy.yaml`. Each router forwards to its own status page. */
+/**
+ * The listening port and the target port in the example's `web-proxy.yaml`. Each router forwards to its own status
+ * page.
+ */
 const [occupiedPort, statusPort] = [8443, 4290];
 
 export interface DemoRouter {
   readonly id: string;
   readonly host: string;
   readonly hasConfig: boolean;
-  /** Program and arguments for Node, without the data directory. */
+  /** The script and arguments to pass to Node, without the data directory. */
   readonly args: readonly string[];
 }
 
 export interface DemoFleet {
   readonly routers: readonly DemoRouter[];
-  /** The port of a new config. */
+  /** The listening port in the config that the demo creates. */
   readonly listen: number;
 }
 
 export async function planFleet(ids: readonly string[], cluster: string, natsUrl: string): Promise<DemoFleet> {
-  // Demos that run at the same time have different ports for NATS, and so get different addresses.
+  // Derive the addresses from the NATS port, so that demos that run at the same time use different addresses.
   const natsPort = Number(new URL(natsUrl).port);
   const network = `127.${natsPort >> 8}.${natsPort & 255}`;
   // macOS has only 127.0.0.1, so only one router can open the port there.
@@ -49,14 +53,14 @@ export async function planFleet(ids: readonly string[], cluster: string, natsUrl
   return { routers, listen };
 }
 
-/** The config of the routers, after its type. */
+/** Returns the drafts of the config type and of the routers' config, in that order. */
 export function configDrafts({ listen }: DemoFleet): readonly EntityDraft[] {
   const type = entityDraftSchema.parse(JSON.parse(readFileSync(join(fleetFolder, 'proxy.v1.json'), 'utf8')));
   const data = { listen, target: { port: statusPort } };
   return [type, { kind: 'config', name: proxyConfigId, spec: { type: type.name, data } }];
 }
 
-/** Null if the port cannot be opened. The port 0 stands for any. */
+/** Tests whether a port can be opened. Returns the port, or null if it cannot. Port 0 selects any free port. */
 function freePort(host: string, port: number): Promise<number | null> {
   return new Promise((resolve) => {
     const server = createServer().once('error', () => resolve(null));

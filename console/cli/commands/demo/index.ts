@@ -56,7 +56,8 @@ const settings = {
     defaultText: 'a temporary one; with --keep ~/.local/state/quorate/demo',
     schema: path.optional(),
   }),
-  // Not read from a config file, because QUORATE_CONFIG may still name the one of an earlier demo.
+  // These settings are not read from a config file, because QUORATE_CONFIG may still point to the file of an earlier
+  // demo.
   readOnly: { ...consoleSettings.readOnly, key: undefined },
   theme: { ...consoleSettings.theme, key: undefined },
   noMouse: { ...consoleSettings.noMouse, key: undefined },

@@ -9,7 +9,9 @@ const sites = ['berlin', 'lagos', 'osaka', 'quito', 'tromso'] as const;
 
 const services = ['billing', 'directory', 'metrics', 'shop', 'video'] as const;
 
-/** @param configured the routers that refer to the config of the example router */
+/**
+ * Returns the entities of the demo's model. `configured` lists the routers that refer to the example router's config.
+ */
 export function demoDrafts(routers: readonly string[], configured: readonly string[] = []): readonly EntityDraft[] {
   return [
     ...routers.map((id, index) => ({
@@ -45,7 +47,7 @@ export function demoDrafts(routers: readonly string[], configured: readonly stri
   ];
 }
 
-/** Creates missing entities; a demo that is started again keeps the others. */
+/** Creates the entities that are missing. A restarted demo keeps those that already exist. */
 export async function createModel(
   client: ApiClient,
   drafts: readonly EntityDraft[],
@@ -64,7 +66,10 @@ function ignoreExisting(error: unknown): void {
 
 const everyMs = 2_000;
 
-/** Makes a small change every two seconds. Changes fail while there is no leader, and the demo may show that. */
+/**
+ * Makes a small change every two seconds. Failures are ignored, because changes fail while there is no leader, which is
+ * a normal situation in a demo.
+ */
 export function trickle(client: ApiClient, signal: AbortSignal): void {
   let turn = 0;
   const timer = setInterval(() => {

@@ -1,7 +1,7 @@
 /**
- * Starts and stops the processes of a demo, with the launcher of `quorate/testing`. Each has its own session, so that Ctrl-C in
- * the terminal reaches only the demo, which then ends them in order. Unless the demo is to be kept, the launcher's watchdog ends
- * them even after SIGKILL of the demo.
+ * Starts and stops the processes of a demo, using the launcher of `quorate/testing`. Each process has its own session,
+ * so that Ctrl-C in the terminal reaches only the demo, which then stops them in order. Unless the demo is to be kept,
+ * the launcher's watchdog stops them even if the demo is killed with SIGKILL.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ export interface ChildOptions {
   readonly args: readonly string[];
   readonly folder: string;
   readonly logFile: string;
-  /** The process continues after the demo has ended. */
+  /** True if the process keeps running after the demo has ended. */
   readonly keep: boolean;
 }
 
@@ -53,7 +53,10 @@ export async function stopPids(pids: readonly number[], isOurs: (pid: number) =>
   while (left().length > 0) await sleep(20);
 }
 
-/** The command line of a process; empty if there is none. The line shows whether a process id has been reused. */
+/**
+ * Returns the command line of a process, or an empty string if there is no such process. Callers use it to detect that
+ * a process id has been reused.
+ */
 export function commandLineOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');

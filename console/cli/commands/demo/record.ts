@@ -1,4 +1,4 @@
-/** The demo's record in its own directory, by which a kept demo is found and stopped later. */
+/** The directory of a demo, with a record of its processes. The record is used to find and stop a kept demo later. */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -14,7 +14,7 @@ const recordSchema = z.object({
   owner: z.int(),
   pids: z.array(z.int()),
   natsUrl: z.string().nullable(),
-  /** The demo created the directory and removes it at the end. */
+  /** True if the demo created the directory, and removes it at the end. */
   temporary: z.boolean(),
 });
 type RecordData = z.infer<typeof recordSchema>;
@@ -98,7 +98,7 @@ export class DemoDirectory {
     return path;
   }
 
-  /** Also writes the id to `pids/ID`, so that scripts can kill one process without guessing its id. */
+  /** Records a started process. The pid is also written to `pids/ID`, so that scripts can kill a specific process. */
   addPid(id: string, pid: number): void {
     this.#setPids([...this.#data.pids, pid]);
     writeFileSync(this.pidFile(id), `${pid}\n`);

@@ -29,7 +29,9 @@ export interface DemoOptions {
   readonly stopArguments: string;
 }
 
-/** Delay of the routers, so that the console can draw before they take the processor. */
+/**
+ * How long to delay the start of the routers, so that the console can draw its first screen before they use the CPU.
+ */
 const screensFirstMs = 300;
 
 export async function runDemo(context: CommandContext, options: DemoOptions): Promise<void> {
@@ -59,7 +61,7 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
     if (up === undefined) return;
     const filling = fill(plan, up, options.mode === 'console' ? screensFirstMs : 0);
     if (options.mode === 'console') {
-      // Later failures are visible in the console.
+      // From here on, print nothing and ignore failures, because the console shows them.
       quiet = true;
       filling.catch(() => undefined);
       await showConsole(context, { ...up, cluster: demoCluster, operator: operatorName() }, options);
@@ -80,7 +82,10 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
   }
 }
 
-/** Starts the demo up to the first leader. The rest continues while the console is already open. */
+/**
+ * Starts nats-server and the controllers, and waits for the first leader. The rest of the demo is started while the
+ * console is already open.
+ */
 async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDemo> {
   const starting = startServer(plan);
   // Load these modules while the processes start.
@@ -107,7 +112,10 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
   }
 }
 
-/** Stops nats-server last, because the others need it to say goodbye. Returns how many processes were running. */
+/**
+ * Stops all processes, and returns how many were running. nats-server is stopped last, because the others need it to
+ * announce their shutdown.
+ */
 export async function stopDemo(out: Output, directory: DemoDirectory): Promise<number> {
   const running = directory.running();
   const isOurs = (pid: number): boolean => directory.isOurs(pid);
@@ -142,7 +150,7 @@ function reportReady(
     out.note(`${' '.repeat(9)}everything runs, in ${directory.path}; Ctrl-C ends it`);
     return;
   }
-  // npm runs the program from a checkout, where it is not on the PATH.
+  // Under npm, the program runs from a checkout, and `quorate` is not on the PATH.
   const quorate = env['npm_lifecycle_event'] === undefined ? 'quorate' : 'npm run -s quorate --';
   const [firstId = ''] = demo.controllers.keys();
   const status = demo.processes.statuses().get(firstId);

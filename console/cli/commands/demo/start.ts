@@ -32,7 +32,10 @@ export interface DemoPlan {
   readonly say: (sentence: string) => void;
 }
 
-/** Uses the port of the last start, so that addresses saved by clients stay valid; or another, if that one is taken. */
+/**
+ * Starts nats-server on the port of the previous run, so that addresses saved by clients stay valid. If that port is in
+ * use, it uses another port.
+ */
 export async function startServer(plan: DemoPlan): Promise<DemoServer> {
   const { directory } = plan;
   const port = directory.natsUrl === null ? undefined : Number(new URL(directory.natsUrl).port);
@@ -77,7 +80,10 @@ async function startRecorded(
   return child;
 }
 
-/** Has the launcher of `quorate/testing` start the controllers in the demo's directory, and adds them to `children`. */
+/**
+ * Returns the options that make the launcher of `quorate/testing` start the controllers in the demo's directory. Each
+ * started controller is added to `children`.
+ */
 export function launchOptions(plan: DemoPlan, operator: string, children: Map<string, Child>): LaunchOptions {
   return {
     operator,
@@ -94,7 +100,9 @@ export function launchOptions(plan: DemoPlan, operator: string, children: Map<st
   };
 }
 
-/** Resolves when the first controller has a leader, or serves alone. */
+/**
+ * Starts the controllers. Resolves when the first controller knows a leader, or is serving as a standalone controller.
+ */
 export async function startControllers(
   { controllers, standalone }: DemoPlan,
   processes: ClusterProcesses,
@@ -106,21 +114,22 @@ export async function startControllers(
   await processes.untilHeard(first, (status) => isAlone(status) || status.raft?.leader != null, 'find a leader');
 }
 
-/** Also true if the data directory makes the controller standalone, without a flag. */
+/** Whether the controller is standalone, either because of the flag or because of its data directory. */
 export function isAlone(status: NodeStatus | undefined): boolean {
   return status?.state === 'standalone';
 }
 
 /**
- * Completes the demo once there is a leader: creates a model that keeps changing, and starts the routers, which would only slow the
- * controllers down before.
+ * Completes the demo once there is a leader: creates a model that keeps changing, and starts the routers. Starting the
+ * routers earlier would only slow down the start of the controllers.
  */
 export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: number): Promise<void> {
   const { signal, say } = plan;
   const { client, processes, routers, fleet } = parts;
   const configured = fleet.routers.filter(({ hasConfig }) => hasConfig).map(({ id }) => id);
   await Promise.all([
-    // A standalone controller must be migrated first, and the operator decides that.
+    // Wait for the members only if no controller is standalone. A standalone controller must be migrated first, which
+    // is left to the operator.
     [...processes.statuses().values()].some(isAlone) || processes.untilMembers(plan.controllers),
     createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, configured)], signal),
     startRouters(plan, parts, routersAfterMs),

@@ -1,4 +1,7 @@
-/** What the commands of `quorate deploy` share on the operator's machine: the context, and the commands that they print. */
+/**
+ * Helpers for the `quorate deploy` commands that run on the operator's machine: they maintain the context, and format
+ * the commands to print.
+ */
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -26,8 +29,8 @@ export function refuseForeignContext({ env }: Environment, store: AuthStore, clu
 }
 
 /**
- * Adds the context of the deployment, or gives it the current servers. Returns the flag that selects it, or nothing if it is in
- * use.
+ * Adds the context of the deployment, or updates its list of servers. Returns the flag that selects the context, or an
+ * empty string if the context is already in use.
  */
 export function keepContext(
   { env, out }: Pick<CommandContext, 'env' | 'out'>,
@@ -57,7 +60,7 @@ export function refuseUnreachable(addresses: readonly string[]): void {
   );
 }
 
-/** Relative, if it is below the working directory. */
+/** Returns the path relative to the working directory if it is below that directory, and unchanged otherwise. */
 export function shortPath(path: string): string {
   const short = relative(process.cwd(), path);
   return short === '' || /^(\.\.|-)|:/.test(short) ? path : short;

@@ -129,7 +129,7 @@ function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
     : { workflow: 'replace', node: replaces, with: id, role: 'voter' };
 }
 
-/** Reports now what would otherwise fail only after the operator has installed the host. */
+/** Runs early the checks that would otherwise fail only after the operator has installed the host. */
 async function refuseBeforeWaiting(context: CommandContext, given: Given, store: AuthStore, host: PlannedHost) {
   refuseOtherCluster(context, given, store);
   const workflow = workflowOf(host);
@@ -197,12 +197,16 @@ async function untilHeard({ client }: Session, id: string, signal: AbortSignal):
   const stop = client.watchStatus(({ node, state }) => {
     if (node === id && state !== 'starting') statuses += 1;
   });
-  // After a few statuses, the new NATS server has its routes to all others, and the leader has heard the controller too.
+  // Wait for a few statuses. By then, the new NATS server has routes to all other servers, and the leader has received
+  // the controller's status too.
   while (statuses < 3) await sleep(lookEveryMs, undefined, { signal }).catch(() => Promise.reject(signal.reason));
   stop();
 }
 
-/** With --json, the command prints one document of its own, and not the operation's. */
+/**
+ * Runs a workflow. With --json, the operation's output is suppressed, because the command prints one document of its
+ * own.
+ */
 function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowParameters): Promise<ExitCode> {
   const { io, json } = context.out;
   const silent = new Output({ ...io, stdout: { write: () => true } }, { json, quiet: true, noColor: true });
@@ -210,25 +214,29 @@ function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowPa
   return runOperation(json ? { ...context, out: silent } : context, settings, workflow);
 }
 
-/** The servers that the operator has named, if they are not the planned hosts, as with a tunnel. */
+/**
+ * Returns the NATS addresses that the operator has given if they differ from the planned hosts, for example because of
+ * a tunnel. Returns undefined otherwise.
+ */
 function detourOf({ nats }: Given, store: AuthStore): readonly string[] | undefined {
   const hosts = readHostsPlan(store).hosts.map(({ address }) => address);
   return isDetour(nats, { hosts, port: store.read().port }) ? nats : undefined;
 }
 
-/** Revokes the key of a controller that is not a member, and takes its host out of the plan. */
+/** Revokes the key of a controller that is not a member, and removes its host from the plan. */
 async function retire(context: CommandContext, given: Given, store: AuthStore, id: string): Promise<ExitCode> {
   const { out } = context;
   const { adoptHosts, adoptPlan } = await bundles();
   const detour = detourOf(given, store);
   const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested, tlsFirst: given.tlsFirst };
-  // The operator has confirmed the removal, which is no permission to override a check of the revocation.
+  // The operator has already confirmed the removal, but that confirmation must not override a failed check of the
+  // revocation.
   const confirmed = { ...given, yes: true, understood: undefined };
   const revokeCommand = (options = ''): string =>
     `quorate auth revoke controller ${shellOperands(id, `${flagsOf(access).dirAndNats}${options}`)}`;
   const plan = { ...(await planRevocation(context, access, id)), overriddenBy: revokeCommand };
   const revoked = await takeKey(context, access, confirmed, plan, async (guarded) => {
-    // The revocation must not wait for the NATS server of this host.
+    // Remove the host from the list of NATS servers first, so that the revocation does not wait for its server.
     await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
     return revokeKeys({ ...guarded, ...accessTo(store, detour) }, { role: 'controller', name: id }, Date.now());
   });

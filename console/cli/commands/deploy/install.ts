@@ -31,7 +31,7 @@ const shared = {
   verbose: verboseSetting(),
 } as const;
 
-/** Loaded on demand, like everything that only an installation needs. */
+/** Loads the modules that only an installation needs, on demand. */
 async function installer() {
   const [checks, changes, services, started, system] = await Promise.all([
     import('../../../deploy/host-checks.js'),
@@ -95,7 +95,7 @@ export const deployInstallCommand = defineCommand({
       ...(await host.portFindings(bundle)),
     ]);
     const nats = host.natsService(bundle, natsProgram ?? '');
-    // The record comes first, so that an interrupted installation is recognised as this one.
+    // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
     const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
     report.apply(host.changesFor([first, host.controllerService(bundle)]));
     const patience = { timeoutMs: given.timeoutMs, signal };
@@ -121,7 +121,8 @@ export const deployRouterCommand = defineCommand({
     report.check([...host.systemFindings(), ...otherRouterFindings(token)]);
     const user = at.users.quorate;
     report.apply(host.userChanges({ user, home: at.dataFolder }));
-    // Also after a failure, because a router that runs already must be able to read what was written.
+    // Gives the folder to the service user. This also runs after a failure, because a router that is already running
+    // must be able to read the files that were written.
     const handOver = (): void => {
       if (existsSync(at.routerFolder))
         host.run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
@@ -148,7 +149,10 @@ function otherRouterFindings(token: { readonly cluster: string; readonly router:
   ];
 }
 
-/** A first installation has many more, which are summed up in one line. */
+/**
+ * Maximum number of changed paths to list one by one. A first installation changes many more, which are summarised in
+ * one line.
+ */
 const pathsShownMax = 8;
 
 /** Shows the checks and changes of an installation as they happen, or as one JSON document at the end. */
@@ -167,7 +171,7 @@ class Report {
     this.#verbose = verbose;
   }
 
-  /** Adds the last findings, and shows all. @throws QuorateError `check-failed` */
+  /** Adds the last findings, and shows all findings. @throws QuorateError `check-failed` */
   check(findings: readonly Finding[]): void {
     this.require(findings);
     this.#show(this.#findings);
@@ -177,7 +181,10 @@ class Report {
     for (const line of checkLines(this.#out, findings, this.#verbose)) this.#out.note(line);
   }
 
-  /** For findings without which the later checks cannot run. @throws QuorateError `check-failed` */
+  /**
+   * Adds the findings of checks that must pass before the later checks can run.
+   * @throws QuorateError `check-failed` if one of them has failed.
+   */
   require(findings: readonly Finding[]): void {
     this.#findings.push(...findings);
     const failed = findings.find(({ outcome }) => outcome === 'fail');

@@ -1,4 +1,7 @@
-/** `quorate deploy plan`: makes the keys of a cluster, the files for its hosts or for Kubernetes, and the operator's context. */
+/**
+ * `quorate deploy plan`: generates the keys of a cluster, the files for its hosts or for Kubernetes, and the operator's
+ * context.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -175,7 +178,7 @@ function clusterOf(store: AuthStore, given: Given): string {
   });
 }
 
-/** The first plan, or the stored one with the options that may change. */
+/** Returns a new plan, or the stored plan updated with those options that are allowed to change. */
 function planOf(stored: Plan | null, given: Given): Plan {
   const isKubernetes = given.kubernetes || stored?.platform === 'kubernetes';
   if (isKubernetes && (given.hosts !== undefined || stored?.platform === 'systemd'))
@@ -235,15 +238,18 @@ function kubernetesPlanOf(stored: KubernetesPlan | null, given: Given): Kubernet
 interface Made {
   readonly hosts: readonly { readonly id: string; readonly address: string; readonly bundle: string | null }[];
   readonly manifests: string | null;
-  /** Where the operator reaches NATS. */
+  /** The addresses at which the operator reaches NATS. */
   readonly servers: readonly string[];
-  /** What to do next. */
+  /** Instructions for the operator's next steps. */
   readonly lines: readonly string[];
 }
 
 const defaultPort = 4222;
 
-/** The plan is stored first, so that an interrupted run can be repeated. */
+/**
+ * Stores the plan, and creates the deployment and the admin's key if they are missing. The plan is stored first, so
+ * that an interrupted run can be repeated.
+ */
 async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: readonly string[]): Promise<void> {
   const { addIdentity, createOperatorDeployment } = await import('../../../auth/operator/index.js');
   const now = Date.now();

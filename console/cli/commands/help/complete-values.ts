@@ -1,6 +1,6 @@
 /**
- * Completes names of contexts, and of objects in the running cluster. Errors are never shown: without an answer in time there are
- * no suggestions.
+ * Completes the names of contexts, and of objects in the running cluster. Errors are never shown. If no answer arrives
+ * in time, there are no suggestions.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
@@ -17,13 +17,14 @@ import { type Completion, filesMark, listed, type Question } from './completion.
 
 /** Longest wait after the user pressed the completion key. */
 const askMaxMs = 1_500;
-/** Controllers answer within a round trip. */
+/** How long to collect statuses. Controllers answer within a round trip. */
 const collectMs = 250;
-/** Longer lists are of no use in a shell. */
+/** Maximum number of suggestions. A longer list is of no use in a shell. */
 const namesMax = 200;
 /**
- * Names that any shell reads as one plain word. Everyone who may write to the model chooses names, and bash inserts a completion
- * unquoted, so a name like `$(reboot)` would be executed. A name must not look like an option either.
+ * Matches names that any shell reads as one plain word, and that do not look like an option. Only such names are
+ * suggested: anyone who may write to the model can choose names, and bash inserts a completion unquoted, so a name like
+ * `$(reboot)` would be executed.
  */
 const plainWord = /^(?!-)[\p{L}\p{M}\p{N}_.,:@%+=/-]+$/u;
 
@@ -35,7 +36,10 @@ const nodeSetting = setting({
   schema: anyText.optional(),
 });
 
-/** Never throws. `words`: the arguments so far, without flags and without the command's own words. */
+/**
+ * Completes a value from the contexts or by querying the cluster. Never throws. `words` contains the arguments typed so
+ * far, without flags and without the command's own words.
+ */
 export async function completeByAsking(
   { asked, typed }: Question,
   sources: Sources,

@@ -1,4 +1,7 @@
-/** Shell completion. The shell calls `quorate __complete WORDS...`, and the answer is made from the commands as data. */
+/**
+ * Shell completion. The shell calls `quorate __complete WORDS...`, and the answer is derived from the command
+ * definitions.
+ */
 
 import type { Asked, Completes, Setting } from '../../config/setting.js';
 import { choice } from '../../config/setting.js';

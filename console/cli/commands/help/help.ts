@@ -1,4 +1,4 @@
-/** Help, made from the commands as data. */
+/** Generates the help text from the command definitions. */
 
 import { cells, fitted, wrap } from '../../../presentation/text.js';
 import { configSetting, outputSettings } from '../../config/common.js';
@@ -8,7 +8,7 @@ import { type Command, commandLine } from '../command.js';
 export interface HelpOptions {
   readonly width: number;
   readonly bold: (text: string) => string;
-  /** Default: all groups. */
+  /** The groups of settings to show. Default: all groups. */
   readonly groups?: readonly SettingGroup[];
 }
 

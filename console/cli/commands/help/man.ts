@@ -1,4 +1,4 @@
-/** `quorate man`: the manual page, made from the commands as data. */
+/** `quorate man`: prints the manual page, which is generated from the command definitions. */
 import { softwareVersion } from '../../../../messaging/version.js';
 import type { Setting } from '../../config/setting.js';
 import { type Command, commandLine, defineCommand } from '../command.js';
@@ -30,7 +30,8 @@ export function renderMan(root: Command, commands: readonly Command[]): string {
   const common = allSettings(example).filter((each) => each.group !== 'Options' && each.flag !== undefined);
   return [
     `.TH QUORATE 1 "" "quorate ${softwareVersion}" "Quorate"`,
-    // Turn off hyphenation, so that options and variables can be copied from the page. Headings of groff reset it from HY.
+    // Turn off hyphenation, so that options and variables can be copied from the page. The register HY must be set too,
+    // because groff resets hyphenation from it at each heading.
     '.nr HY 0',
     '.nh',
     '.ad l',

@@ -1,4 +1,4 @@
-/** `quorate version` */
+/** `quorate version`: shows the versions of the program, the protocol and Node. */
 import { supportedVersions } from '../../../../messaging/protocol.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { defineCommand } from '../command.js';

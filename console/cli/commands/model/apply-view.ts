@@ -21,7 +21,7 @@ export class PlanView {
     this.#after = new Concerned(plan.after);
   }
 
-  /** @param stepsMax further steps are only counted */
+  /** Formats the steps of the plan. Steps beyond the first `stepsMax` are only counted. */
   lines(out: Output, stepsMax = Number.POSITIVE_INFINITY): readonly string[] {
     const { steps } = this.plan;
     const hidden = steps.length - stepsMax;
@@ -29,7 +29,10 @@ export class PlanView {
     return [...steps.slice(0, stepsMax).flatMap((step) => this.#stepLines(out, step)), ...more];
   }
 
-  /** `2 created, 1 updated, 40 unchanged`, or with other words for a plan that is not carried out. */
+  /**
+   * Returns a summary such as `2 created, 1 updated, 40 unchanged`. `words` supplies the verbs, which differ for a plan
+   * that is only shown.
+   */
   counts(words: Readonly<Record<Step['type'], string>>): string {
     const byType = Map.groupBy(this.plan.steps, ({ type }) => type);
     const types = (['created', 'updated', 'deleted'] as const).filter((type) => byType.has(type));
@@ -67,7 +70,7 @@ export class PlanView {
 }
 
 function fieldText({ field, before, after }: FieldChange, type: Step['type']): string {
-  // The number 80 and the text "80" would look the same.
+  // Show values as JSON if they would otherwise look the same, like the number 80 and the string "80".
   const isAmbiguous = valueText(before) === valueText(after);
   const shown = (value: unknown): string => {
     if (value === undefined) return '(none)';

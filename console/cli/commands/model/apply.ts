@@ -1,4 +1,4 @@
-/** `quorate apply` and `quorate diff`: make the model what files say, or show where it differs from them. */
+/** `quorate apply` and `quorate diff`: make the model match a set of files, or show where it differs from them. */
 import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
@@ -63,7 +63,7 @@ type Input = SettingValues<typeof inputSettings>;
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
 const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
-/** Steps that `apply` lists, unless it asks for a confirmation. */
+/** Maximum number of steps that `apply` lists. If it asks for confirmation, it lists all steps. */
 const shownMax = 50;
 
 export const applyCommand = defineCommand({
@@ -184,14 +184,17 @@ function showOnly(context: CommandContext, view: PlanView, ending: string): void
   out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
 }
 
-/** The tick waits for the routers, if their verdict was asked for. */
+/**
+ * Formats the result line. It has no check mark if the command waits for the routers, because they may still reject the
+ * change.
+ */
 function outcomeLine(context: CommandContext, view: PlanView, position: Position | null, waits: boolean): string {
   const { out } = context;
   const where = position === null ? '' : `  ${out.style('dim', `position ${formatPosition(position)}`)}`;
   return `${waits ? ' ' : out.style('good', '✔')} ${view.counts(done)}${inTarget(context)}${where}`;
 }
 
-/** Returns the position of the last write. */
+/** Writes the steps of the plan, and returns the position of the last write. */
 async function carryOut(
   context: CommandContext,
   client: ApiClient,
@@ -201,7 +204,8 @@ async function carryOut(
   const { out, signal } = context;
   const progress = new ProgressLine(out, 'Writing');
   const writes = new Writes({ signal, onProgress: (count) => progress.show(count, steps.length) }, command);
-  // The process ends soon after a signal, perhaps before the requests under way do.
+  // Report the interruption immediately, because the process exits soon after a signal, possibly before the in-flight
+  // requests finish.
   const onAbort = (): void => {
     progress.end();
     out.error(stopped(context, writes, steps.length, new QuorateError('stopping', 'it was interrupted')));
@@ -216,7 +220,10 @@ async function carryOut(
   return writes.position;
 }
 
-/** Each write expects the entity that the plan has seen. */
+/**
+ * Writes one step. An update or a deletion succeeds only if the entity still has the version on which the plan is
+ * based.
+ */
 async function write(
   client: ApiClient,
   { type, entity, before, fields }: Step,

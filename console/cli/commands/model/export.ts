@@ -91,7 +91,7 @@ function syntaxOf(file: string): ExportSyntax {
 }
 
 function writeToStream({ stdout }: Io, made: ExportFile, syntax: ExportSyntax): void {
-  // A table has no way to escape characters that a terminal would obey.
+  // CSV cannot escape control characters, so they are made harmless when the output goes to a terminal.
   const isCleaned = syntax === 'csv' && stdout.isTTY === true;
   for (const piece of writeExport(made, syntax)) stdout.write(isCleaned ? harmlessLines(piece) : piece);
 }

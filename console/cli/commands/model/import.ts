@@ -111,7 +111,10 @@ export const importCommand = defineCommand({
   },
 });
 
-/** An export is read in pieces. Other files, and what comes through a pipe, are held as one text first. */
+/**
+ * Reads the file to import. An export in a regular file is streamed. Other files, and input from a pipe, are first read
+ * into memory completely.
+ */
 async function readFile(file: string, kind: string | undefined): Promise<Source> {
   const where = nameOfGiven(file);
   const isFile = file !== '-' && isRegularFile(file);
@@ -142,7 +145,10 @@ function wouldBeRefused(refused: readonly Remark[]): QuorateError {
   });
 }
 
-/** The name to confirm if posture checks are lost, so that a script cannot confirm that unknowingly. */
+/**
+ * The word that confirms an import which drops posture checks. It is a separate word, so that a script cannot confirm
+ * the loss unknowingly.
+ */
 const withoutPostureChecks = 'without-posture-checks';
 
 async function confirmImport(
@@ -167,7 +173,10 @@ async function confirmImport(
   });
 }
 
-/** Lets `work` read the model, with a line of progress. Returns the position of the newest page too. */
+/**
+ * Runs `work` with a function that reads the model, and shows a progress line. Returns the result and the position of
+ * the newest page that was read.
+ */
 async function reading<Result>(
   { out, signal }: CommandContext,
   client: ApiClient,
@@ -264,7 +273,7 @@ function planLines(out: Output, source: Source, plan: ImportPlan): readonly stri
   ];
 }
 
-/** Names shown for each reason; the others are counted. `--json` lists all. */
+/** Maximum number of names shown for each reason; the rest are only counted. `--json` lists all names. */
 const namesShownMax = 5;
 
 function remarkLines(out: Output, title: string, remarks: readonly Remark[]): readonly string[] {

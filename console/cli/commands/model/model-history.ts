@@ -21,7 +21,7 @@ import { withSession } from '../session.js';
 import { kindArgument, refArgument } from './model.js';
 
 const limitDefault = 20;
-/** Changes asked for in one request. */
+/** Maximum number of changes to fetch in one request. */
 const pageMax = 200;
 
 export const modelHistoryCommand = defineCommand({
@@ -142,7 +142,7 @@ export const modelDiffCommand = defineCommand({
   },
 });
 
-/** `updated by alice, 2026-12-20 10:32:11 (r42@3)` */
+/** Formats the heading of a change, such as `updated by alice, 2026-12-20 10:32:11 (r42@3)`. */
 export function changeHead({ type, by, at, position }: PastChange): string {
   return `${type} by ${by}, ${formatTime(at)} (${formatPosition(position)})`;
 }
@@ -154,7 +154,7 @@ async function findChange(
   change: string | undefined,
 ): Promise<PastChange> {
   const index = change === undefined ? undefined : indexOf(change);
-  // Controllers before 0.3.0 ignore `through`.
+  // Send `before` as well, because controllers older than 0.3.0 ignore `through`.
   const before = index === undefined ? undefined : index + 1;
   const { changes, forgotten } = await client.request('model.history', {
     kind,

@@ -27,8 +27,9 @@ export function parseTags(given: readonly string[]): Record<string, string | nul
 }
 
 /**
- * `--set cost=5`, `--set 'roleAttributes=[a, b]'`, `--set address.host=web`: the key is a path within the spec. Text fields take
- * the value literally; other values are read as YAML. `null` removes a field.
+ * Parses flags such as `--set cost=5`, `--set 'roleAttributes=[a, b]'` and `--set address.host=web`. The key is a path
+ * within the spec. Values of text fields are used literally, and other values are parsed as YAML. `null` removes a
+ * field.
  */
 export function parseSets(given: readonly string[]): Record<string, unknown> {
   const spec: Record<string, unknown> = {};
@@ -44,13 +45,18 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
   return spec;
 }
 
-/** Whether these `--set` name values within a config's data, and leave the rest of it as it is. */
+/**
+ * Whether these `--set` flags change individual values within a config's data, rather than replace the data as a whole.
+ */
 export function setsWithinData(given: readonly string[]): boolean {
   const keys = given.map((each) => each.replace(/^spec\./, ''));
   return keys.some((key) => key.startsWith('data.')) && !keys.some((key) => key.startsWith('data='));
 }
 
-/** Merges maps at every depth, and null removes a key, as in RFC 7386. A map whose keys are numbers changes the items of a list. */
+/**
+ * Merges maps recursively, where null removes a key, as in RFC 7386. If `held` is a list, a patch whose keys are all
+ * numbers changes the items at those indexes.
+ */
 export function mergedData(held: unknown, patch: unknown): unknown {
   if (!isJsonMap(patch)) return patch;
   const isList = Array.isArray(held) && Object.keys(patch).every((key) => /^\d+$/.test(key));
@@ -66,7 +72,8 @@ function parseField(field: string, value: string, given: string): unknown {
   const type = typeOfField(field);
   if (/^(?:null|Null|NULL|~)$/.test(value)) return null;
   if (type === 'text' && !/^["']/.test(value)) return value;
-  // Most roles begin with #, which would start a comment in YAML, so split such lists by commas. Their items never contain one.
+  // Most roles begin with #, which would start a comment in YAML, so split such lists at commas instead. Their items
+  // never contain a comma.
   if (type === 'texts' && !/["'\n]|^- /.test(value)) return itemsOf(value);
   return specValue(field, parseValue(value, given));
 }
@@ -82,7 +89,8 @@ function itemsOf(value: string): readonly string[] {
 function parseValue(value: string, given: string, isData = false): unknown {
   if (value === '' || value.startsWith('#')) return value;
   const parsed = parseAsYaml(value, given, isData);
-  // A comment in a flag is never meant as one. A value of several lines comes from a file, which may have comments.
+  // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
+  // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
   if (comment === undefined) return parsed;
   throw usageError(

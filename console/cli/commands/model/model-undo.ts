@@ -1,4 +1,4 @@
-/** `quorate model undo`: takes a change of the model back. */
+/** `quorate model undo`: reverts a change of the model. */
 import { QuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
@@ -94,7 +94,7 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
 }
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
-/** Entities that the preview lists. */
+/** Maximum number of entities that the preview lists. */
 const shownMax = 20;
 
 function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {

@@ -172,7 +172,8 @@ export const modelUpdateCommand = defineCommand({
         const requestId = given.requestId && nthRequestId(given.requestId, place + 1);
         const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
         const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
-        // A patch replaces the data as a whole, so the rest of it must still be what was read.
+        // A patch replaces `data` as a whole. When merging into it, require the version that was read, so that a
+        // concurrent change is not overwritten.
         const version = asked ?? (isWithinData ? entity.version : undefined);
         if (isWithinData && patch.spec !== undefined)
           patch.spec['data'] = mergedData(entity.spec['data'], patch.spec['data']);
@@ -254,8 +255,8 @@ export const modelDeleteCommand = defineCommand({
 });
 
 /**
- * Finds the entity to change. A repeated command looks for its first result, because the entity may have a new name or be deleted
- * by now.
+ * Finds the entity to change. If the command is a retry with the same request id, its first run may have renamed or
+ * deleted the entity, so the entity is then looked up by that request id.
  */
 async function entityToChange(
   client: ApiClient,
@@ -324,7 +325,10 @@ function withoutNulls(tags: Readonly<Record<string, string | null>>): Record<str
   return Object.fromEntries(Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value]])));
 }
 
-/** Call this before the first write. The function prints the outcome of each write, and after the last one waits for the routers. */
+/**
+ * Returns a function that prints the outcome of each write, and waits for the routers after the last one. Must be
+ * called before the first write.
+ */
 async function reporter(
   context: CommandContext,
   client: ApiClient,

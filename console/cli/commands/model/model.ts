@@ -28,7 +28,7 @@ import { tagColumnsOf, tagColumnsSetting } from './tag-columns.js';
 export type Written = ApiResult<'model.create'>;
 
 export const kinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'] as const;
-/** A kind as operators type it: `svc`, `services`, `Service`. */
+/** Parses a kind in the forms that operators type, such as `svc`, `services` or `Service`. */
 const typedKind = z
   .string()
   .transform((typed) => {

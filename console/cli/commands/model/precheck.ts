@@ -28,13 +28,18 @@ export interface Update {
 export interface PrecheckOptions {
   readonly client: ApiClient;
   readonly signal: AbortSignal;
-  /** Names the document with this index in messages. */
+  /** Returns the location of the document with this index, for use in messages. */
   readonly placeOf: (at: number) => string;
-  /** A command with a request id may be a repetition, which finds its own changes in the model. */
+  /**
+   * The command's request id, if one was given. The command may then be a retry, and find its own changes in the model.
+   */
   readonly requestId: string | undefined;
 }
 
-/** Whether the first write of the command was made before. A leader of version 0.1.0 cannot say, which counts as yes. */
+/**
+ * Whether the command's first write was already made by an earlier run. A leader of version 0.1.0 cannot answer this,
+ * in which case the result is true.
+ */
 async function isRepetition(kind: string | undefined, { client, requestId }: PrecheckOptions): Promise<boolean> {
   if (kind === undefined || requestId === undefined) return false;
   try {
@@ -47,7 +52,7 @@ async function isRepetition(kind: string | undefined, { client, requestId }: Pre
   }
 }
 
-/** @throws QuorateError with which a controller would refuse one of the drafts. */
+/** @throws QuorateError the error with which a controller would reject one of the drafts. */
 export async function precheckCreates(drafts: readonly Draft[], options: PrecheckOptions): Promise<void> {
   const rules = await rulesFor(drafts, options);
   checkEach(drafts, options, (draft) => rules.checkNew(draft));
@@ -78,7 +83,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
   });
 }
 
-/** @throws QuorateError with which a controller would refuse one of the updates. */
+/** @throws QuorateError the error with which a controller would reject one of the updates. */
 export async function precheckUpdates(updates: readonly Update[], options: PrecheckOptions): Promise<void> {
   const rules = await rulesFor(
     updates.map(({ kind, patch }) => ({ kind, spec: patch.spec })),
@@ -131,7 +136,10 @@ type Lookup = { readonly kind: string } & ({ readonly id: string } | { readonly 
 
 const lookupsAtOnce = 32;
 
-/** Looks up many entities at a time, because one round trip for each would take longer than the writes. */
+/**
+ * Fetches entities into the planner. The lookups run concurrently, because sequential round trips would take longer
+ * than the writes.
+ */
 async function fetchInto(
   planner: Planner,
   lookups: readonly Lookup[],
@@ -144,7 +152,8 @@ async function fetchInto(
       try {
         planner.put((await client.request('model.get', lookup)).entity);
       } catch (error) {
-        // A text that cannot be an id is refused as an invalid request.
+        // A string that is not a valid id is rejected as an invalid request, which also means that there is no such
+        // entity.
         if (!['not-found', 'invalid-request'].includes(toQuorateError(error).code)) throw error;
       }
     }

@@ -1,4 +1,7 @@
-/** Confirmation of irreversible workflows in scripts: the name is given twice, `--yes --i-understand NAME`. */
+/**
+ * Flags with which scripts confirm irreversible workflows. The target's name must be repeated:
+ * `--yes --i-understand NAME`.
+ */
 import { isDangerous, type WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { understoodSetting } from '../../config/common.js';
 import type { SettingTable } from '../../config/setting.js';
@@ -23,7 +26,9 @@ export function inScriptOf({ workflow }: WorkflowParameters, word?: string): str
 }
 
 /**
- * `word`: the text that the operator would have to type; undefined if it is not known yet. @throws QuorateError `not-confirmed`
+ * Fails if the flags do not properly confirm the workflow. `word` is the text that the operator would have to type, or
+ * undefined if it is not known yet.
+ * @throws QuorateError `not-confirmed`
  */
 export function refuseUnconfirmed(given: ConfirmFlags, { workflow }: WorkflowParameters, word?: string): void {
   if (given.dryRun) return;

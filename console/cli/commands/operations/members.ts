@@ -55,7 +55,10 @@ export const membersCommand = defineCommand({
   },
 });
 
-/** The leader's answer, or the error: the list is shown in either case. */
+/**
+ * Asks the leader for the committed members. An error is returned rather than thrown, because the list is shown in
+ * either case.
+ */
 async function committed(session: Session, timeoutMs: number): Promise<Committed | Error> {
   return session.client
     .request('members.list', {}, { timeoutMs })

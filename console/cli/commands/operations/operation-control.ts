@@ -45,7 +45,7 @@ export const operationCancelCommand = defineCommand({
         return 0;
       }
       await refuseReadOnly(session.connection, given);
-      // Scripts never had to confirm this: only an operator at a terminal is asked.
+      // Only an operator at a terminal is asked to confirm, so that existing scripts keep working without --yes.
       if (!given.yes && out.canAsk && !isFinished(wanted)) {
         out.note(cancelLines(context, wanted).join('\n'));
         const purpose = `cancel it${inTarget(context)}`;

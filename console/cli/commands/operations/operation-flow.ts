@@ -54,9 +54,9 @@ export const operationArgument = (completes: Extract<Asked, `${string}operation`
 
 /** Time limit for counting the changes of a restore. A million entities take about ten seconds. */
 const countingMaxMs = 300_000;
-/** Controllers answer within a round trip; one that is silent for this long counts as absent. */
+/** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
 const collectMs = 500;
-/** Published progress may be lost, so the command asks for it after this much silence. */
+/** Progress messages may be lost, so the command polls the operation if none has arrived for this long. */
 const askAgainMs = 1000;
 
 export async function runOperation(
@@ -70,7 +70,8 @@ export async function runOperation(
     if (!given.dryRun) await refuseReadOnly(session.connection, given);
     const parameters = typeof wanted === 'function' ? await wanted(session.client) : wanted;
     if (given.requestId !== undefined && (await isBegun(session.client, given.requestId))) {
-      // Asked again: the checks would judge what the operation itself has changed since.
+      // This is a retry of an operation that has already begun. Skip the checks, because they would evaluate the
+      // changes that the operation itself has made.
       const known = await session.client.request('operation.start', parameters, { requestId: given.requestId, signal });
       return given.detach ? detached(context, known) : followOperation(context, session, known);
     }
@@ -130,8 +131,8 @@ export function detached(context: CommandContext, operation: OperationView): Exi
 }
 
 /**
- * Shows each step as it begins and ends, until the operation has. Exit code 0 only where its verifications saw the effect, or,
- * where that was the goal, where it is cancelled.
+ * Shows each step as it begins and ends, until the operation has finished. The exit code is 0 only if the operation's
+ * verifications confirmed its effect, or if `goal` is `cancelled` and the operation was cancelled.
  */
 export async function followOperation(
   context: CommandContext,
@@ -161,7 +162,7 @@ export async function followOperation(
         hear(await client.request('operation.get', { id: first.id }));
       } catch (error) {
         if (!isRetryable(error)) throw error;
-        // The request was repeated for the whole timeout. Go on only if progress was published meanwhile.
+        // The request was retried for the whole timeout. Keep waiting only if a progress message arrived meanwhile.
         if (heardAt === askedAt) throw lostSight(context, toQuorateError(error), first.id);
       }
     }
@@ -221,7 +222,7 @@ async function afterwards(
 ): Promise<readonly string[]> {
   switch (parameters.workflow) {
     case 'restore': {
-      // The leader of that moment wrote the backup, and may no longer lead.
+      // Search all controllers for the backup, because the leader that wrote it may no longer be the leader.
       const name = `before-restore-${id}.snapshot`;
       const members = (await client.collectStatus(collectMs)).map(({ node }) => node);
       const backup = (await listSnapshots(client, members)).snapshots.find((each) => each.name === name);

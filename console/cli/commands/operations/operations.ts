@@ -49,7 +49,7 @@ export const operationsCommand = defineCommand({
   },
 });
 
-/** The same command under its own name. */
+/** `quorate operations list`, an alias of `quorate operations`. */
 export const operationsListCommand: Command = {
   ...operationsCommand,
   path: ['operations', 'list'],

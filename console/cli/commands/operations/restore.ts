@@ -20,7 +20,7 @@ import { operationSettings, runOperation } from './operation-flow.js';
 
 type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;
 
-/** Interval of the questions about the leader's progress with the file. */
+/** Interval for polling the leader's progress with the file. */
 const askAgainMs = 200;
 /** Time limit for a controller to read and hash one of its snapshots. */
 const takeMaxMs = 60_000;
@@ -143,7 +143,10 @@ async function readLocal(file: string): Promise<RestoreParameters> {
 
 type StagingContext = Pick<CommandContext, 'out' | 'signal'> & { readonly timeoutMs: number };
 
-/** Sends the file to the leader from the offset that it reports. A new leader may need the rest of the file, or all of it. */
+/**
+ * Uploads the file to the leader, continuing from the offset that the leader reports. After an election, the new leader
+ * may need the rest of the file, or all of it.
+ */
 async function bringToLeader(
   { out, signal, timeoutMs }: StagingContext,
   client: ApiClient,
@@ -162,7 +165,7 @@ async function bringToLeader(
         if (bytesRead === 0) throw new QuorateError('snapshot-invalid', `${path} changed while it was read`);
         const chunk = { offset, data: buffer.subarray(0, bytesRead).toString('base64') };
         answer = await client.request('restore.stage', { sha256, sizeBytes, chunk }, { signal });
-        // No progress from this piece means that another client sends the same file: wait for it.
+        // If this chunk made no progress, another client is uploading the same file, so wait for that client.
         if (answer.receivedBytes === offset) await sleep(askAgainMs);
       }
     } finally {

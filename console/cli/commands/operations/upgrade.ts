@@ -58,7 +58,7 @@ export const upgradeCommand = defineCommand({
   },
 });
 
-/** Members with another version, in the order of their ids, with the leader last. */
+/** Returns the members whose version differs from this program's, in the order of their ids, with the leader last. */
 export function olderMembers({ rows }: ClusterView): readonly string[] {
   const older = rows.filter(({ membership, record }) => {
     if (membership === 'none' || record === null) return false;

@@ -1,4 +1,7 @@
-/** `quorate routers retire`: removes a router for good: its key, its entity, and the controllers' memory of it. */
+/**
+ * `quorate routers retire`: permanently removes a router's key, its entity, and the controllers' record of its
+ * presence.
+ */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -108,7 +111,7 @@ function accessFor(directory: string, cluster: string, servers: readonly string[
 }
 
 async function presenceOf(client: ApiClient, id: string) {
-  // Pages begin after an id, and this text comes just before the router's.
+  // A page starts after the given id, so start from a prefix of the router's id, which sorts shortly before it.
   let after = id.slice(0, -1);
   for (;;) {
     const { routers, more } = await client.request('routers.list', { after });
@@ -168,7 +171,7 @@ async function retire(
   id: string,
 ): Promise<ExitCode> {
   const now = Date.now();
-  // With the operator's own key, so that the journal names who disabled it.
+  // Disable the router with the operator's own credentials, so that the journal records who did it.
   await markRevoked(client, id, now);
   const applied = access === null ? null : await out.during('Revoking', revoke(access, id, now));
   const isRetired = applied === null || applied.seen === true;

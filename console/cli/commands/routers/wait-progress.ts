@@ -1,4 +1,7 @@
-/** The progress of `--wait` on stderr. A terminal gets one updated line, other outputs an occasional new line. */
+/**
+ * Shows the progress of `--wait` on stderr. On a terminal, one line is updated in place; elsewhere, a new line is
+ * printed occasionally.
+ */
 import { rolloutText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
 import { clean, cut } from '../../../presentation/text.js';
@@ -20,7 +23,7 @@ export class RolloutLine {
     if (json || quiet) return;
     const text = `  Waiting for routers: ${clean(rolloutText(rollout))}`;
     if (io.stderr.isTTY === true) {
-      // A line that wraps could not be overwritten.
+      // Cut the line to the terminal's width, because a wrapped line could not be overwritten.
       io.stderr.write(`\r${cut(text, (io.stderr.columns ?? 80) - 1)}\u001b[K`);
       this.#isDrawn = true;
     } else if (performance.now() - this.#printedAtMs >= elsewhereEveryMs) {

@@ -45,16 +45,25 @@ type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
 const pollMinMs = 25;
 const pollMaxMs = 500;
-/** Routers that report do so by themselves. After this time the leader asks those that are still missing. */
+/**
+ * Routers normally report without being asked. After this time, the leader is asked to prompt those that have not
+ * reported yet.
+ */
 const promptAfterMs = 400;
-/** Once a router has rejected the change the outcome is certain, and the others get only this much time. */
+/**
+ * How much longer to wait for the other routers once one has rejected the change, since the outcome is then certain.
+ */
 const afterRejectionMs = 2_000;
 
 export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
   return wait || undoOnReject || waitTimeoutMs !== undefined;
 }
 
-/** Call this before the first write. @throws QuorateError if the wait could not keep its promise */
+/**
+ * Checks that the command will be able to wait for the routers. Must be called before the first write.
+ * @throws QuorateError if the leader is too old to report on routers, or if this request was already rejected and
+ * undone.
+ */
 export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<void> {
   if (!isWaiting(given)) return;
   await client.request('routers.rollout', { allRejections: true }).catch((error: unknown) => {
@@ -64,7 +73,8 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
     });
   });
   if (given.requestId === undefined) return;
-  // A repeated command would get its first answer again, and find no rejection, because the undo has ended it.
+  // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
+  // rejection, because the undo has cleared it.
   const change = undoIdOf(given.requestId);
   const undo = await client.request('model.plan-undo', { change, only: true }).catch((error: unknown) => {
     if (toQuorateError(error).code !== 'not-found') throw error;
@@ -128,7 +138,10 @@ export async function waitForRouters(
   });
 }
 
-/** The undo is a command of its own: as a part of the first one, the two would cancel out in the history. */
+/**
+ * Undoes the change under a separate request id. If the undo were part of the original command, the two would cancel
+ * out in the history.
+ */
 async function undo(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
   const requestId = given.requestId === undefined ? newRequestId() : undoIdOf(given.requestId);
   return (await client.request('model.undo', { change: formatPosition(position) }, { requestId })).position;
@@ -176,7 +189,10 @@ async function follow(
   }
 }
 
-/** The operator must not conclude from the error that the write failed. */
+/**
+ * Returns the error for a failure to read the routers' reports. It states that the change was written, so that the
+ * operator does not conclude that the write failed.
+ */
 function notFollowed(error: unknown, position: Position): QuorateError {
   const { code, message } = toQuorateError(error);
   return QuorateError.fromWire({
