@@ -20,11 +20,11 @@ import { type Io, Output, type OutputOptions } from './output/output.js';
 import { outputFailure, processIo } from './output/process-streams.js';
 
 const stopGraceMs = 300;
-/** Longest wait for a reader of the last error or log lines. */
+/** Maximum time to wait at exit for the last error or log lines to be read. */
 const lastLinesMaxMs = 1_000;
 const exitOnSignal = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 type StopSignal = keyof typeof exitOnSignal;
-/** Longest lines in help; longer ones are hard to read. */
+/** Maximum line width of the help, because longer lines are hard to read. */
 const helpWidthMax = 100;
 
 /** Loaded on demand, because the console and controllers should start fast, and do not need the other commands. */
@@ -39,10 +39,10 @@ export async function main(args: readonly string[]): Promise<void> {
   process.exit(code);
 }
 
-/** Never throws: errors go to stderr and the exit code. */
+/** Runs a command line, and returns its exit code. Never throws: errors are printed to stderr. */
 export async function runCli(args: readonly string[], io: Io): Promise<ExitCode> {
   if (args[0] === '__complete') return printCompletions(args.slice(1), io, await allCommands());
-  // Until the settings are resolved, errors use the format that the raw words ask for.
+  // Until the settings are resolved, the format of errors is taken from the raw arguments.
   let out = new Output(io, { json: args.includes('--json'), quiet: false, noColor: (io.env['NO_COLOR'] ?? '') !== '' });
   let isDaemon = false;
   try {
@@ -51,7 +51,7 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
     if (!isQuestion) out = new Output(io, outputOptionsOf(line, io));
     isDaemon = !isQuestion && line.command.runsUntilStopped === true;
     const code = isQuestion ? await answerQuestion(line, out) : await runCommand(line, out);
-    // A daemon prints only its log, whose fate must not decide the exit code.
+    // A daemon prints only its log, and a failure to write the log must not affect the exit code.
     const failure = isDaemon || code > 128 ? null : await outputFailure(io);
     if (failure === null) return code;
     out.error(failure);
@@ -89,7 +89,10 @@ async function loadAlone(name: string | undefined): Promise<Command | undefined>
   return name === 'node' ? (await import('./commands/controller/node.js')).nodeCommand : undefined;
 }
 
-/** Reads a command line without loading the other commands. Null for help and errors, which need all of them. */
+/**
+ * Parses the command line of `console` or `node` without loading the other commands. Returns null for any other
+ * command, and for help and errors, which need all commands.
+ */
 async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
   const command = await loadAlone(args[0]);
   if (command === undefined) return null;
@@ -107,7 +110,7 @@ async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
   const { env } = out.io;
   const stop = new AbortController();
   let signalled: StopSignal | undefined;
-  // A daemon decides by itself what SIGHUP means.
+  // A daemon handles SIGHUP itself.
   const stopSignals: readonly StopSignal[] =
     command.runsUntilStopped === true ? ['SIGINT', 'SIGTERM'] : ['SIGHUP', 'SIGINT', 'SIGTERM'];
   const listeners = stopSignals.map((signal) => {

@@ -62,7 +62,7 @@ export const configSetting = setting({
 export const defaultCluster = 'default';
 export const defaultServer = 'nats://127.0.0.1:4222';
 
-/** For every process that connects to NATS, including controllers and routers. */
+/** Settings for every process that connects to NATS, including controllers and routers. */
 export const connectionSettings = {
   nats: setting({
     flag: 'nats',
@@ -174,7 +174,7 @@ export const connectionSettings = {
   }),
 } as const satisfies SettingTable;
 
-/** For commands that send requests to controllers. */
+/** Settings for commands that send requests to controllers. */
 export const clientSettings = {
   ...connectionSettings,
   context: setting({
@@ -215,7 +215,10 @@ export const clientSettings = {
   }),
 } as const satisfies SettingTable;
 
-/** Every command that changes something takes it, even if it asks nothing, so that a script can always give it. */
+/**
+ * `--yes`. Every command that changes something accepts it, even if it never prompts, so that scripts can always pass
+ * it.
+ */
 export const yesSetting = setting({
   flag: 'yes',
   alias: 'y',
@@ -227,11 +230,11 @@ export const yesSetting = setting({
 export const dryRunSetting = (describe = 'Only show what it would do'): Setting<boolean> =>
   setting({ flag: 'dry-run', group: 'Options', describe, schema: onOff });
 
-/** The name that confirms, beside --yes, what cannot be undone. */
+/** `--i-understand NAME`, which is required in addition to --yes to confirm an irreversible action. */
 export const understoodSetting = (placeholder: string, describe: string): Setting<string | undefined> =>
   setting({ flag: 'i-understand', placeholder, group: 'Options', describe, schema: anyText.optional() });
 
-/** For every list. */
+/** `--watch`, which every list command accepts. */
 export const watchSetting = setting({
   flag: 'watch',
   alias: 'w',
@@ -240,7 +243,7 @@ export const watchSetting = setting({
   schema: onOff,
 });
 
-/** For commands that change the model or the cluster. */
+/** `--request-id`, for commands that change the model or the cluster. */
 export const requestIdSetting = setting({
   flag: 'request-id',
   placeholder: 'ID',
@@ -248,7 +251,7 @@ export const requestIdSetting = setting({
   describe:
     'Your own id for this change: if you repeat the command with it, the change is made once and answered the same',
   defaultText: 'one is made',
-  // Leaves room for the suffix that a command adds for its second change.
+  // The limit leaves room for the suffix that a command appends to the id for its second and later changes.
   schema: text(requestIdSchema.max(56, 'must be at most 56 characters')).optional(),
 });
 
@@ -271,7 +274,7 @@ export const dataDirectoryFlag = {
   completes: 'directory',
 } as const;
 
-/** For commands that examine the data directory of a stopped controller. */
+/** `--data-dir`, for commands that examine the data directory of a stopped controller. */
 export const dataDirectorySetting = setting({
   ...dataDirectoryFlag,
   required: true,
@@ -279,7 +282,7 @@ export const dataDirectorySetting = setting({
   schema: path,
 });
 
-/** A router creates its key in this directory when it enrols, and later runs there. */
+/** The data directory of a router. The router creates its key there when it enrols, and later runs from it. */
 export const routerDirectorySetting = setting({
   flag: 'data-dir',
   env: 'QUORATE_DATA_DIR',
@@ -292,7 +295,10 @@ export const routerDirectorySetting = setting({
   schema: path,
 });
 
-/** For child processes of the demo: they stop when standard input closes, however the demo ended. */
+/**
+ * Hidden flag for running as a child process. The process stops when standard input closes, which happens no matter how
+ * the parent ends.
+ */
 export const parentSetting = setting({
   flag: 'exit-with-parent',
   group: 'Options',
@@ -350,7 +356,7 @@ function natsUrl(): typeof anyText {
       .refine((given) => (parseUrl(given)?.username ?? '') === '', {
         error: 'holds credentials: give them with --user and --password-file instead',
       })
-      // The scheme decides on TLS and WebSockets, and is compared in lower case.
+      // Convert the scheme to lower case, because the code that selects TLS and WebSockets compares it in lower case.
       .transform((given) => given.replace(/^\w+:\/\//, (scheme) => scheme.toLowerCase()))
   );
 }

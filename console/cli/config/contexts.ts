@@ -45,7 +45,7 @@ export interface ContextMark {
 }
 export const labelSchema = z.string().regex(/^[^\p{C}]{1,24}$/u, 'must be 1 to 24 printable characters');
 
-/** Values as the config file would hold them, by key. */
+/** The settings of a context, with the same keys and values as in a config file. */
 export type Context = Readonly<Partial<Record<ContextKey, string | readonly string[]>>> & ContextMark;
 
 const connectionValue = z.union([z.string(), z.array(z.string())]).optional();
@@ -60,7 +60,7 @@ const fileSchema = z.strictObject({
 });
 
 export interface Contexts {
-  /** Name of the context in use; null: none. */
+  /** Name of the context in use, or null if there is none. */
   readonly current: string | null;
   readonly byName: Readonly<Record<string, Context>>;
 }
@@ -91,7 +91,9 @@ export function writeContexts(path: string, { current, byName }: Contexts): void
   renameSync(beside, path);
 }
 
-/** Adds or replaces a context. The first context is put in use. Returns the name of the one in use. */
+/**
+ * Adds or replaces a context. If no context is in use, this one is selected. Returns the name of the context in use.
+ */
 export function storeContext(path: string, name: string, context: Context): string {
   const contexts = readContexts(path);
   const current = contexts.current ?? name;
@@ -100,7 +102,7 @@ export function storeContext(path: string, name: string, context: Context): stri
 }
 
 /**
- * The named context, or the one in use. Null: none.
+ * Returns the named context, or else the context in use, or null if there is neither.
  * @throws QuorateError `invalid-config` if there is no context of that name.
  */
 export function chooseContext(
@@ -119,8 +121,8 @@ export function chooseContext(
 }
 
 /**
- * Takes all connection settings from the context and the others from the config file. Connection settings of two sources are
- * never mixed.
+ * Returns a view of the config file in which all connection settings come from the context. Connection settings from
+ * two sources are never mixed.
  */
 export function withContext(file: ConfigFile | null, name: string, context: Context, path: string): ConfigFile {
   const keys: ReadonlySet<string> = new Set(contextKeys);

@@ -3,8 +3,8 @@ import { parseDocument } from 'yaml';
 import { QuorateError } from '../../../messaging/errors.js';
 
 /**
- * Keeps the other settings and the comments, and returns the same text if nothing differs. Keys are dotted paths; null deletes a
- * setting, and undefined leaves it as it is.
+ * Returns the text of a config file with `settings` applied. Other settings and comments are kept, and the text is
+ * unchanged if nothing differs. Keys are dotted paths; null deletes a setting, and undefined leaves it as it is.
  * @throws QuorateError `invalid-config`
  */
 export function withSettings(text: string, path: string, settings: Readonly<Record<string, unknown>>): string {

@@ -11,15 +11,18 @@ export interface ConfigFile {
   readonly path: string;
   /** Name for messages: `./quorate.yaml`, or `context prod`. */
   readonly title: string;
-  /** Name of the context that these settings come from; null: a file. */
+  /** Name of the context that these settings come from, or null if they come from a file. */
   readonly context: string | null;
   /** The value at a dotted key, or undefined. */
   get(key: string): unknown;
-  /** `quorate.yaml:3` */
+  /** Returns the location of a key, such as `quorate.yaml:3`. */
   where(key: string): string;
 }
 
-/** Usual paths of the config file. Only the first existing one is read: settings of two files are never mixed. */
+/**
+ * Default paths of the config file. Only the first file that exists is read, so settings from two files are never
+ * mixed.
+ */
 export function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
   return ['quorate.yaml', join(userFolder('config', env), 'config.yaml')];
 }
@@ -27,7 +30,7 @@ export function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
 /** Config files of the services on a host, as `quorate deploy` and the shipped units name them. */
 export const hostConfigPaths = { controller: '/etc/quorate/quorate.yaml', router: '/etc/quorate/router.yaml' } as const;
 
-/** The path that the user named, even if no such file exists; otherwise the first usual path that exists. */
+/** Returns the path that the user named, even if no such file exists, or else the first default path that exists. */
 export function configFilePath(given: string | undefined, env: NodeJS.ProcessEnv): string | undefined {
   return given ?? defaultConfigPaths(env).find((each) => existsSync(each));
 }
@@ -67,7 +70,7 @@ function isMapping(value: unknown): value is Mapping {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Add `./` to a file in the current folder, so that it reads as a path. */
+/** Prefixes a file in the current folder with `./`, so that it reads as a path. */
 function titleOf(path: string): string {
   return path.includes('/') ? path : `./${path}`;
 }

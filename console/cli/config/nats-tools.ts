@@ -38,7 +38,8 @@ const tls: readonly Equivalent[] = [
 const ownCredentials = [own.credsFile, own.nkeySeedFile, own.user, own.token, own.tokenFile];
 
 /**
- * `readsContext` is false for controllers and routers: a context that somebody selects in a shell must not move a service.
+ * Adds the settings of the NATS tools to `sources` as a fallback. `readsContext` is false for controllers and routers,
+ * because selecting a `nats` context in a shell must not redirect a service to other servers.
  * @throws QuorateError `invalid-config` if the selected context of the `nats` CLI is needed and cannot be read.
  */
 export function withNatsTools(sources: Sources, readsContext: boolean): Sources {
@@ -46,7 +47,8 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
   if (file?.get(own.nats.key ?? '') !== undefined) return sources;
   const hasAddress = sourceOf(own.nats, sources) !== undefined;
   const toolsAddress = fromVariables([address], env);
-  // The variables belong to the servers in NATS_URL, if it is set.
+  // If NATS_URL is set, the other NATS variables are meant for its servers, so they must not be used with another
+  // address.
   if (hasAddress && toolsAddress.length > 0) return sources;
   const context = readsContext && !hasAddress && toolsAddress.length === 0 ? selectedContext(env) : null;
   const hasCredentials = ownCredentials.some((setting) => sourceOf(setting, sources) !== undefined);
@@ -64,7 +66,10 @@ export function withNatsTools(sources: Sources, readsContext: boolean): Sources 
 
 type Entry = readonly [string, Given];
 
-/** The NATS tools read `nats://USER:PASSWORD@host` and `nats://TOKEN@host`. */
+/**
+ * Extracts the credentials from an address in the forms that the NATS tools accept: `nats://USER:PASSWORD@host` and
+ * `nats://TOKEN@host`.
+ */
 function credentialsInAddress([, { raw, source }]: Entry): readonly Entry[] {
   const info = String(raw).match(userInfoPattern)?.[0].slice(0, -1) ?? '';
   const [first, ...rest] = info.split(':').map((part) => percentDecoded(part));
@@ -99,7 +104,10 @@ const remedy = 'Select another one with `nats context select`, or name the serve
 
 const fileFields = ['creds', 'nkey', 'ca', 'cert', 'key'];
 
-/** A path may name a variable, as in `$HOME/admin.creds`. An unknown one stays, so that the error shows it. */
+/**
+ * Expands environment variables in a path, as in `$HOME/admin.creds`. An unknown variable is left as it is, so that the
+ * error message shows it.
+ */
 function expanded(path: unknown, env: NodeJS.ProcessEnv): unknown {
   if (typeof path !== 'string') return path;
   return path.replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => env[braced ?? bare] ?? whole);
@@ -117,7 +125,7 @@ function selectedContext(env: NodeJS.ProcessEnv): NatsContext | null {
     for (const field of fileFields) fields[field] = expanded(fields[field], env);
     return { name, fields };
   } catch {
-    // The parser's message would quote the file, which may hold a password.
+    // Do not include the parser's message, because it would quote the file, which may contain a password.
     throw new QuorateError('invalid-config', `the context of the nats CLI ${path} is not a JSON object`, { remedy });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Resolves settings: flag, then environment variable, then config file, then the settings of the NATS tools, then default. Errors
- * name the source.
+ * Resolves settings in this order of precedence: flag, environment variable, config file, settings of the NATS tools,
+ * default. Errors name the source of the value.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { plainWords } from '../../../messaging/text/schema-problem.js';
@@ -59,7 +59,10 @@ function find(setting: Setting<unknown>, { flags, env, file, fallback }: Sources
   return fallback?.get(setting.env ?? '');
 }
 
-/** Removes line ends: a file of variables saved on Windows leaves an invisible carriage return at the end of each value. */
+/**
+ * Removes trailing line breaks, because an environment file saved on Windows leaves an invisible carriage return at the
+ * end of each value.
+ */
 function withoutLineEnd(raw: unknown): unknown {
   return typeof raw === 'string' ? raw.replace(/[\r\n]+$/, '') : raw;
 }

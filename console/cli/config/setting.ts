@@ -1,6 +1,6 @@
 /**
- * A setting can be given as a flag, an environment variable or a key of the config file. Commands declare their settings in
- * tables, from which flags, help, completion, docs/cli.md and validation are made.
+ * A setting can be given as a flag, an environment variable or a key of the config file. Commands declare their
+ * settings in tables, from which the flags, help, completion, docs/cli.md and validation are generated.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -13,7 +13,7 @@ export interface Setting<T> {
   readonly env?: string;
   /** Dotted path in the config file. */
   readonly key?: string;
-  /** Name of the value in help. A setting without it is a switch. */
+  /** Name of the value in the help. A setting without a placeholder is a boolean switch. */
   readonly placeholder?: string;
   readonly repeatable?: boolean;
   /** One sentence without a full stop. */
@@ -35,7 +35,10 @@ export interface Setting<T> {
 
 /** Source of the completions for a value: local files, contexts, or the running cluster. */
 export type Completes = 'file' | 'directory' | Asked;
-/** A `snapshot` is a local file, unless --node names the controller that holds it. An `entity` has the kind given before it. */
+/**
+ * The kinds of values that are completed from the contexts or the cluster. A `snapshot` is a local file, unless --node
+ * names the controller that has it. An `entity` is completed for the kind that precedes it on the command line.
+ */
 export type Asked =
   | 'context'
   | 'controller'
@@ -57,7 +60,10 @@ export type SettingValues<Table extends SettingTable> = {
   readonly [Name in keyof Table]: Table[Name] extends Setting<infer Value> ? Value : never;
 };
 
-/** Text. Numbers and booleans from a config file become text again, so that `user: 1234` works. */
+/**
+ * Wraps a string schema so that numbers and booleans from a config file are converted to strings, and `user: 1234`
+ * works.
+ */
 export function text<T extends z.ZodType<string>>(schema: T): z.ZodType<z.output<T>> {
   return z.preprocess((raw) => (typeof raw === 'number' || typeof raw === 'boolean' ? String(raw) : raw), schema);
 }
@@ -82,7 +88,10 @@ export function integer(min: number, max: number): z.ZodType<number> {
 
 const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** `500ms`, `5s`, `2m`, `1h` in milliseconds. A number without a unit is refused, because it is ambiguous. */
+/**
+ * Parses a duration such as `500ms`, `5s`, `2m` or `1h` into milliseconds. A number without a unit is rejected, because
+ * it is ambiguous.
+ */
 export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {
     const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(raw).trim());
@@ -103,7 +112,8 @@ export function pastTime(now: () => number = Date.now): z.ZodType<number> {
     const text = String(raw).trim();
     const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
     if (match !== null) return now() - Number(match[1]) * (unitsMs[match[2] ?? ''] ?? Number.NaN);
-    // JavaScript takes a date without a time as UTC, and one with a time as local.
+    // Append a time to a bare date, because JavaScript parses a date without a time as UTC, and a date with a time as
+    // local time.
     const at = /^\d{4}-\d\d-\d\d/.test(text)
       ? Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'))
       : Number.NaN;
@@ -135,7 +145,7 @@ export const onOff: z.ZodType<boolean> = z
   )
   .default(false);
 
-/** `HOST:PORT`, `[IPV6]:PORT` or `off`; default if absent. */
+/** Parses `HOST:PORT`, `[IPV6]:PORT` or `off`. A missing value selects the default address. */
 export const httpAddress = z.unknown().transform((raw, context): HttpAddress => {
   if (raw === undefined) return { type: 'default' };
   if (raw === false || raw === 'off') return { type: 'off' };

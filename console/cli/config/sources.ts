@@ -28,7 +28,10 @@ export async function sourcesOf(
   return isClient ? await withNameOfCreds(all) : all;
 }
 
-/** NATS refuses an operator's creds under any other name, so their name is a better default than the login name. */
+/**
+ * Defaults `--as` to the operator's name in the creds file. NATS rejects these credentials under any other name, so
+ * that name is a better default than the login name.
+ */
 async function withNameOfCreds(sources: Sources): Promise<Sources> {
   const { as, credsFile } = clientSettings;
   if (sourceOf(as, sources) !== undefined || sourceOf(credsFile, sources) === undefined) return sources;
@@ -57,8 +60,9 @@ function hostFileFor(command: Command, sources: Sources): string | undefined {
 }
 
 /**
- * Chooses between the config file and a context. A context named by the user wins, then a file named by the user. A file that was
- * only found wins over the context in use if it has connection settings, unless their clusters differ: then the operator chooses.
+ * Chooses between the config file and a context. A context named by the user has the highest priority, followed by a
+ * file named by the user. A file found at a default path overrides the context in use if it has connection settings. If
+ * those two name different clusters, the operator chooses.
  */
 async function inContext(sources: Sources, isFileNamed: boolean, choose: Choose): Promise<ConfigFile | null> {
   const { file, env, flags } = sources;

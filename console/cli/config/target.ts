@@ -19,7 +19,10 @@ export interface Target {
   readonly context: string | null;
   /** The config file, if the operator has named one. */
   readonly namedFile: string | undefined;
-  /** The flags of this command that chose the cluster and the credentials, each after a space. No flag holds a secret. */
+  /**
+   * The flags of this command that selected the cluster and the credentials, each preceded by a space. No flag contains
+   * a secret.
+   */
   readonly flags: string;
 }
 
@@ -34,7 +37,10 @@ export function targetOf(sources: Sources): Target {
   return { cluster, servers: nats, from, context, namedFile, flags: connectionFlagsIn(sources) };
 }
 
-/** A variable may have been set for this one command, so those that choose the cluster become flags. */
+/**
+ * Returns the connection flags to repeat in a suggested command. Environment variables that select the cluster are
+ * turned into flags, because they may have been set for this one command only.
+ */
 function connectionFlagsIn({ flags, env }: Sources): string {
   const choosing: readonly Setting<unknown>[] = [configSetting, clientSettings.context, named.nats, named.cluster];
   const settings = [configSetting, ...Object.values(clientSettings)].filter(
@@ -54,7 +60,9 @@ function optionText(flag: string, value: unknown): string {
   return shellOption(flag, String(value));
 }
 
-/** `cluster prod (context prod)`, for the questions and answers of commands that change the cluster. */
+/**
+ * Returns text such as `cluster prod (context prod)`, for the prompts and results of commands that change the cluster.
+ */
 export function targetText({ cluster, from }: Target): string {
   return `cluster ${cluster} (${from})`;
 }

@@ -35,14 +35,15 @@ export async function confirm(
   });
 }
 
-/** Flags that confirm in a script what cannot be undone: its name is given as well. */
+/** Returns the flags with which a script confirms an irreversible action: --yes, and the name of its target. */
 export function namedInScript(word = 'NAME'): string {
   return `--yes ${shellOption('i-understand', word)}`;
 }
 
 /**
- * Refuses a script that asks for an irreversible action without naming its target. `what` completes "--yes alone does not
- * ...", and `word` is the name; undefined if it is not known yet. @throws QuorateError `not-confirmed`
+ * Fails if a script requests an irreversible action without naming its target. `what` completes the sentence "--yes
+ * alone does not ...". `word` is the target's name, or undefined if it is not known yet.
+ * @throws QuorateError `not-confirmed`
  */
 export function refuseUnnamed(
   { yes, understood }: { readonly yes: boolean; readonly understood?: string | undefined },
@@ -70,7 +71,8 @@ export async function ask(out: Output, question: string, signal: AbortSignal): P
   // In raw mode, Ctrl-C arrives as a key. Turn it into the signal that the rest of the program handles.
   lines.on('SIGINT', () => process.emit('SIGINT'));
   try {
-    // Ctrl-C and Ctrl-D close the reader, and a question on a closed reader would never end.
+    // Also resolve on `close`, because Ctrl-C and Ctrl-D close the reader, and a question on a closed reader never
+    // settles.
     const closed = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
     return (await Promise.race([lines.question(question, { signal }).catch(() => ''), closed])).trim();
   } finally {

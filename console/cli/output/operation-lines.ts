@@ -1,4 +1,4 @@
-/** Lays out plans and operations for the command line. What they say comes from presentation/operation.ts. */
+/** Lays out plans and operations for the command line. Their wording comes from presentation/operation.ts. */
 import type {
   Finding,
   Impact,
@@ -20,7 +20,7 @@ import { cells, wrap } from '../../presentation/text.js';
 import { glyphs } from '../../theme.js';
 import { type Output, styleOf } from './output.js';
 
-/** The command line marks what has succeeded with a tick, here and in all its other messages. */
+/** The mark for success, here and in all other messages of the command line. */
 const tick = '✔';
 
 export function findingLines(out: Output, findings: readonly Finding[]): readonly string[] {
@@ -35,10 +35,13 @@ export function findingLines(out: Output, findings: readonly Finding[]): readonl
   });
 }
 
-/** These checks say which data an operation uses or discards, so the operator reads them even if they passed. */
+/** Checks that are shown even if they passed, because they describe which data an operation uses or discards. */
 const describing: ReadonlySet<string> = new Set(['file-whole', 'what-is-lost', 'what-routers-lose']);
 
-/** Warnings and failures in full. Checks that passed need no attention, so they take one line unless `verbose` is set. */
+/**
+ * Formats findings. Warnings and failures are shown in full. Passed checks need no attention, so they are summarised in
+ * one line unless `verbose` is set.
+ */
 export function checkLines(out: Output, findings: readonly Finding[], verbose: boolean): readonly string[] {
   const others = findings.filter(({ outcome, check }) => outcome !== 'ok' || describing.has(check));
   const passed = findings.length - others.length;
@@ -75,7 +78,7 @@ export interface PlanDetail {
   readonly list?: boolean;
 }
 
-/** @param where names the cluster, after the title */
+/** Formats a plan. `where` names the cluster, and is appended to the title. */
 export function planLines(
   out: Output,
   plan: OperationPlan,

@@ -94,7 +94,10 @@ export class Output {
     return this.#io;
   }
 
-  /** For commands that print until they are stopped: `signal`, but also aborted once stdout cannot be written. */
+  /**
+   * Returns a signal that is aborted when `signal` is, or when stdout can no longer be written. Used by commands that
+   * print until they are stopped.
+   */
   whileRead(signal: AbortSignal): AbortSignal {
     const { stdoutLost } = this.#io;
     return stdoutLost === undefined ? signal : AbortSignal.any([signal, stdoutLost]);
@@ -109,7 +112,10 @@ export class Output {
     return !this.#noColor && stream.isTTY === true && this.#io.env['TERM'] !== 'dumb';
   }
 
-  /** Text may come from a file or from the network, so it must not control the terminal. */
+  /**
+   * Makes control characters harmless, except for layout and styles. The text may come from a file or from the network,
+   * and must not be able to control the terminal.
+   */
   asText(text: string, stream: Stream): string {
     return harmlessLines(text, this.#hasColors(stream) ? layoutAndStyles : undefined);
   }
@@ -198,7 +204,10 @@ export class Output {
   }
 }
 
-/** A message may quote a value of any length from a file. Its beginning names the place, and its end the cause. */
+/**
+ * Shortens a long message, which may quote a value of any length from a file. The middle is cut, because the beginning
+ * names the location and the end names the cause.
+ */
 function abridged(message: string): string {
   return message.length <= messageLengthMax
     ? message

@@ -1,6 +1,6 @@
 /**
- * The standard streams of the process. An error of a stream never ends the process, because a command could be in the middle of
- * its changes, and a controller must outlive the reader of its log. The error is recorded instead.
+ * The standard streams of the process. A stream error is recorded, and never ends the process, because a command could
+ * be in the middle of its changes, and a controller must outlive the reader of its log.
  */
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -26,7 +26,10 @@ export function processIo(): Io {
   return { stdin, stdout: results, stderr, env, stdoutLost: lost.signal, flush };
 }
 
-/** Node's own stream for a file does not notice a partial write, which is how a disk that fills up cuts off the last line. */
+/**
+ * A stream that writes to a file and detects partial writes. Node's own file stream ignores a partial write, so a full
+ * disk would silently cut off the last line.
+ */
 function fileStream(descriptor: number, onError: (error: unknown) => void): Stream {
   let hasFailed = false;
   return {
@@ -45,7 +48,10 @@ export function writeAll(descriptor: number, bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(descriptor, bytes, at);
 }
 
-/** Waits until the results are written, and returns the failure. A reader that has ended, such as `head`, is not a failure. */
+/**
+ * Waits until the results are written, and returns the write error, if any. A reader that has exited, such as `head`,
+ * does not count as an error.
+ */
 export async function outputFailure({ stdoutLost, flush }: Io): Promise<QuorateError | null> {
   await flush?.();
   if (stdoutLost?.aborted !== true) return null;

@@ -1,5 +1,6 @@
 /**
- * Shows the progress and speed of long work on stderr. A terminal gets one updated line, other outputs an occasional new line.
+ * Shows the progress and speed of long-running work on stderr. On a terminal, one line is updated in place; elsewhere,
+ * a new line is printed occasionally.
  */
 import { formatCount } from '../../presentation/format.js';
 import type { Output } from './output.js';

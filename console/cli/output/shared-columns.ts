@@ -14,7 +14,7 @@ const styles: Readonly<Partial<Record<Tone, Style>>> = {
   bad: 'bad',
 };
 
-/** `-o name` prints the first column that identifies the row. */
+/** Converts shared columns into table columns. `-o name` prints the first column that identifies the row. */
 export function printedColumns<Row, Context>(
   out: Output,
   columns: readonly SharedColumn<Row, Context>[],

@@ -1,4 +1,4 @@
-/** The progress of an operation on stderr: each step when it begins to run, and when it has ended. */
+/** Prints the progress of an operation on stderr. Each step is shown when it starts and when it ends. */
 import type { OperationView, StepRecord } from '../../../messaging/schemas/operations.js';
 import { stepLines } from './operation-lines.js';
 import type { Output } from './output.js';
@@ -33,7 +33,8 @@ export class StepPrinter {
     const runs = record.state === 'running';
     const word = runs ? `${record.state} ${record.detail}` : record.state;
     if (record.state === 'pending' || this.#shown.get(key) === word) return;
-    // A pipe gets a step when it has ended; a terminal shows it running, and then replaces it.
+    // In a pipe, a step is printed only when it has ended. On a terminal, it is shown while it runs, and then
+    // overwritten.
     if (runs && stderr.isTTY !== true) return;
     this.#shown.set(key, word);
     const lines = stepLines(this.#out, record, stderr.isTTY === true ? (stderr.columns ?? 80) : unbroken);

@@ -1,6 +1,6 @@
 /** Suggests the nearest valid word: "Did you mean ...". */
 
-/** Largest number of typing errors in a suggestion; also limited to a third of the word. */
+/** Maximum edit distance of a suggestion. The distance is also limited to a third of the word's length. */
 const slipsMax = 3;
 
 export function didYouMean(given: string, words: readonly string[]): string | undefined {
@@ -18,7 +18,10 @@ export function nearest(given: string, words: readonly string[]): string | undef
   return best?.word;
 }
 
-/** Insertions, deletions, substitutions and swaps of neighbours (optimal string alignment). */
+/**
+ * Counts the insertions, deletions, substitutions and swaps of adjacent characters that turn `a` into `b` (optimal
+ * string alignment distance).
+ */
 export function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, column) => column);

@@ -39,7 +39,7 @@ interface Filled<Row> extends Column<Row> {
   readonly natural: number;
 }
 
-/** Formats aligned lines. `width` null: nothing is cut or left out. */
+/** Formats a table as aligned lines. If `width` is null, nothing is cut or left out. */
 export function renderTable<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],

@@ -9,7 +9,7 @@ export interface ArchivedFile {
 
 const blockBytes = 512;
 
-/** @throws RangeError where a name does not fit into its header. */
+/** @throws RangeError if a name does not fit into its header. */
 export function tarOf(files: readonly ArchivedFile[], modifiedAt: number): Buffer {
   const parts = files.flatMap(({ name, content }) => [
     headerOf(name, content.length, modifiedAt),

@@ -1,4 +1,7 @@
-/** Prints something repeatedly until it is stopped: updated in place on a terminal, one below the other elsewhere. */
+/**
+ * Prints a list repeatedly until the command is stopped. On a terminal the list is updated in place; elsewhere each
+ * update is appended.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Output } from './output.js';
 
@@ -19,7 +22,10 @@ export interface Watch {
   show(): Promise<Shown>;
 }
 
-/** Prints a list once, or with `--watch` repeatedly. `awaited` names the wait for the first answer. */
+/**
+ * Prints a list once, or repeatedly with `--watch`. `awaited` is the progress text shown while waiting for the first
+ * answer.
+ */
 export async function printList(
   { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
   given: { readonly watch: boolean },
