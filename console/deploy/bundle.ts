@@ -1,4 +1,7 @@
-/** A bundle: one file with everything that one host needs. It holds private keys, and no path or program of that host. */
+/**
+ * A bundle is one file with everything that one host needs. It contains private keys, but no paths or programs specific
+ * to that host.
+ */
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
@@ -18,16 +21,16 @@ const bundleSchema = z.object({
   id: nodeIdSchema,
   address: hostSchema,
   madeAt: z.number(),
-  /** The host's own NATS server first. */
+  /** The addresses of the NATS servers, with the host's own server first. */
   servers: z.array(z.string()).min(1),
-  /** The ports on which its NATS server listens. */
+  /** The ports on which the host's NATS server listens. */
   ports: z.array(z.int().min(1).max(65_535)),
-  /** Null for a controller that is joined by a workflow. */
+  /** The value of --bootstrap-expect. Null for a controller that is joined by a workflow. */
   bootstrapExpect: z.int().min(1).nullable(),
   authority: z.string(),
   natsFiles: z.array(fileSchema(plainName)),
   natsState: z.array(fileSchema(/^resolver\/\w+\.jwt$/)),
-  /** Empty once the controller has created a key of its own, which never leaves its host. */
+  /** The controller's key files. Empty once the controller has generated its own key, which never leaves its host. */
   keyFiles: z.array(fileSchema(plainName)),
 });
 export type Bundle = z.infer<typeof bundleSchema>;
@@ -36,7 +39,7 @@ export function encodeBundle(bundle: Omit<Bundle, 'quorateBundle'>): string {
   return `${JSON.stringify({ quorateBundle: bundleFormat, ...bundle }, null, 2)}\n`;
 }
 
-/** Errors never quote the text, because it holds keys. @throws QuorateError `invalid-config` */
+/** Parses a bundle. Errors never quote the text, because it contains keys. @throws QuorateError `invalid-config` */
 export function decodeBundle(text: string, name: string): Bundle {
   const found = jsonIn(text);
   const parsed = bundleSchema.safeParse(found);

@@ -1,6 +1,6 @@
 /**
- * Compares a host with the description of its services, and lists the changes that are still needed. So an installation can be
- * shown without being made, interrupted at any point, and repeated.
+ * Compares a host with the description of its services, and lists the changes that are still needed. An installation
+ * can therefore be previewed, interrupted at any point, and repeated.
  */
 import {
   chmodSync,
@@ -24,9 +24,9 @@ import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
 
 export interface Change {
-  /** In the imperative, such as `create the user quorate`. */
+  /** Describes the change in the imperative, such as `create the user quorate`. */
   readonly title: string;
-  /** It changes one file or folder. */
+  /** True if the change affects one file or folder. */
   readonly isOfPath?: boolean;
   apply(): void;
 }
@@ -45,7 +45,7 @@ export function changesFor(services: readonly Service[]): readonly Change[] {
     };
   });
   const changes = [...all.flatMap(({ prepare }) => prepare), ...all.flatMap(({ start }) => start)];
-  // Services share the folder of the configuration.
+  // Remove duplicate changes, because the services share the configuration folder.
   return [...new Map(changes.map((change) => [change.title, change])).values()];
 }
 
@@ -56,7 +56,10 @@ export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): rea
   return [{ title: `create the user ${user}`, apply: () => run('useradd', ...options, user) }];
 }
 
-/** Links are refused, because root must not be led elsewhere from a folder that a service may write. */
+/**
+ * Returns the stats of a path, or undefined if it does not exist. Symbolic links are rejected, because a service could
+ * place one in a folder that it may write to, and so redirect root's writes.
+ */
 function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined || (kind === 'file' ? found.isFile() : found.isDirectory())) return found;
@@ -71,7 +74,7 @@ function idsOf({ owner = 'root', group = 'root' }: Ownership): readonly [number,
 
 function isOwnedAs(found: Stats, wanted: Ownership): boolean {
   const [uid, gid] = idsOf(wanted);
-  // A service chooses the modes of its own files.
+  // A service may choose the modes of the files that it owns, as long as other users have no access.
   const isOpen = wanted.owner === undefined ? (found.mode & 0o777) !== wanted.mode : (found.mode & 0o007) !== 0;
   return found.uid === uid && found.gid === gid && !isOpen;
 }
@@ -99,7 +102,7 @@ export function fileChanges(file: HostFile): readonly Change[] {
   return [onFiles(`${text === present ? 'protect' : 'write'} ${described(file)}`, () => replaceFile(file, text))];
 }
 
-/** The new file has its owner and mode before it has its name. */
+/** Replaces a file atomically. The owner and mode are set before the new file is renamed into place. */
 function replaceFile(file: Ownership, text: string): void {
   const beside = `${file.path}.new`;
   rmSync(beside, { force: true });
@@ -131,7 +134,8 @@ function onFiles(title: string, work: () => void): Change {
 
 function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Change[] {
   const { isActive, isEnabled, startedAt } = unitState(unit);
-  // An interrupted installation, or the operator, may have changed a file since the start. The service rewrites its own files.
+  // A file that changed after the service started also requires a restart. An interrupted installation or the operator
+  // may have changed it. Files owned by the service are ignored, because the service rewrites them itself.
   const isNewer = ({ path, owner }: HostFile): boolean =>
     owner === undefined && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
   const enable = { title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
@@ -139,10 +143,11 @@ function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Cha
     title: `${isActive ? 'restart' : 'start'} ${unit}`,
     apply(): void {
       run('systemctl', 'daemon-reload');
-      // A unit that has failed too often is not started otherwise.
+      // systemd refuses to start a unit that has failed too often until its failed state is reset.
       if (!isActive) outputOf('systemctl', 'reset-failed', unit);
       if (outputOf('systemctl', 'restart', unit) !== null) return;
-      // Without a start there is no log; systemctl then says why it refuses, as for a masked unit.
+      // If the unit did start, report its log. Otherwise there is no log, so run systemctl again to report why it
+      // refuses, for example because the unit is masked.
       if (unitState(unit).invocation !== '') throw stopped(unit);
       run('systemctl', 'restart', unit);
     },

@@ -1,4 +1,4 @@
-/** The checks before an installation. They only look at the host. */
+/** The checks that run before an installation. They change nothing on the host. */
 
 import { lookup } from 'node:dns/promises';
 import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
@@ -19,7 +19,7 @@ import * as at from './layout.js';
 import type { HostFile } from './services.js';
 import { outputOf, systemFolders, unitState } from './system.js';
 
-/** Without these, nothing else can be checked. */
+/** Checks the prerequisites of all other checks: systemd, root privileges, and programs that a service can run. */
 export function systemFindings(): readonly Finding[] {
   if (!existsSync('/run/systemd/system'))
     return [
@@ -33,7 +33,7 @@ export function systemFindings(): readonly Finding[] {
   return [process.execPath, program].flatMap(reachFindings);
 }
 
-/** The units hide home and temporary folders from their services. */
+/** Checks that a service can run this file. The units hide home and temporary folders from their services. */
 export function reachFindings(file: string): readonly Finding[] {
   const remedy = 'Install it for the whole system, below /usr or /opt, and readable by all users.';
   if (/^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
@@ -72,7 +72,10 @@ export function natsProgramFindings(file: string | null): readonly Finding[] {
   return problems.length > 0 ? problems : [ok('nats-server', `${file} is nats-server ${version}`)];
 }
 
-/** Two hosts with the same bundle would be two controllers with the same id. */
+/**
+ * Checks that the bundle is for this host's address, because two hosts with the same bundle would be two controllers
+ * with the same id.
+ */
 export async function addressFinding({ address, id }: Bundle): Promise<Finding> {
   const own = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map((each) => each.address));
   const found = (await lookup(address, { all: true }).catch(() => [])).map((each) => each.address);
@@ -114,7 +117,7 @@ export function recordOf({ cluster, account, id, madeAt }: Bundle): HostFile {
 
 export interface Occupancy {
   readonly installed: Installed | null;
-  /** A config file or data directory of a controller; null if there is none. */
+  /** The path of a controller's existing config file or data directory; null if there is none. */
   readonly leftover: string | null;
   readonly hasKey: boolean;
 }
@@ -139,7 +142,10 @@ function readRecord(): Installed | null {
 
 const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
 
-/** An installation only updates its own controller. Pure. */
+/**
+ * Checks that the host has either no controller or the bundle's own controller, because an installation must not
+ * overwrite another one. This function is pure.
+ */
 export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }: Occupancy, newKeys = false): Finding {
   const check = 'installed';
   if (installed === null && leftover !== null)

@@ -30,7 +30,10 @@ export function controllerIdsOf({ replicas }: KubernetesPlan): readonly string[]
   return Array.from({ length: replicas }, (_, index) => `${controllersName}-${index}`);
 }
 
-/** Returns the path of the file. @throws QuorateError `not-found` if the key of a controller was revoked. */
+/**
+ * Writes the manifests to one file, and returns its path.
+ * @throws QuorateError `not-found` if the key of a controller was revoked.
+ */
 export async function writeManifests(store: AuthStore, plan: KubernetesPlan, now: number): Promise<string> {
   for (const id of controllerIdsOf(plan))
     if (!(await ensureKey(store, id, now)))
@@ -118,7 +121,8 @@ interface Filling {
 }
 
 function filledIn(name: string, { namespace }: KubernetesPlan, { image, replicas, files }: Filling): readonly string[] {
-  // A changed configuration restarts the pods one after the other. Keys are read again without a restart.
+  // The checksum makes a configuration change trigger a rolling restart. Secrets are left out, because keys are
+  // reloaded without a restart.
   const settings = JSON.stringify(files.filter(({ secret }) => !secret));
   const checksum = createHash('sha256').update(settings).digest('hex');
   const shipped = readTextFile(join(packageRoot, 'deploy', 'kubernetes', name));

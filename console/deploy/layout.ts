@@ -1,13 +1,15 @@
-/** Where things are on a host. The units in `deploy/systemd` name the same paths and users. */
+/** The paths, users and unit names on a host. The units in `deploy/systemd` use the same paths and users. */
 export const configFolder = '/etc/quorate';
 export const authorityFile = `${configFolder}/ca.pem`;
-/** The controller may write here, because it stores its own next key. */
+/**
+ * The folder for the controller's keys. The controller may write to it, because it stores its own key after a rotation.
+ */
 export const keysFolder = `${configFolder}/keys`;
 export const credsFile = `${keysFolder}/controller.creds`;
 export const natsFolder = `${configFolder}/nats`;
 /** The operator's own settings of nats-server, which no installation overwrites. */
 export const natsLocalFile = 'local.conf';
-/** Says which bundle was installed. */
+/** Records which bundle was installed. */
 export const recordFile = `${configFolder}/installed.json`;
 export const dataFolder = '/var/lib/quorate';
 export const natsStateFolder = '/var/lib/quorate-nats';

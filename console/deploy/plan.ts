@@ -1,6 +1,6 @@
 /**
- * The plan of a deployment: where its controllers run. It is a file in the folder of `quorate auth`, which holds the keys, and
- * everything that goes to a host is made again from the two.
+ * The plan of a deployment, which records where its controllers run. It is a file in the folder of `quorate auth`, next
+ * to the keys. All files for the hosts can be regenerated from the plan and the keys.
  */
 
 import { existsSync } from 'node:fs';
@@ -17,9 +17,9 @@ import type { AuthStore } from '../auth/store.js';
 const hostSchema = z.object({
   id: nodeIdSchema,
   address: z.string(),
-  /** A host of the first plan; the others are joined by a workflow. */
+  /** True for a host of the first plan. Later hosts are joined by a workflow. */
   founder: z.boolean(),
-  /** Id of the controller whose place this one is to take. */
+  /** Id of the controller that this host's controller is to replace. */
   replaces: nodeIdSchema.optional(),
 });
 export type PlannedHost = z.infer<typeof hostSchema>;
@@ -29,7 +29,7 @@ const hostsPlanSchema = z.object({
   /** Number of hosts in the first plan. */
   founders: z.int().min(1),
   hosts: z.array(hostSchema),
-  /** Ids of removed hosts, which are not given again. */
+  /** Ids of removed hosts, which are never reused. */
   retired: z.array(nodeIdSchema),
 });
 export type HostsPlan = z.infer<typeof hostsPlanSchema>;
@@ -52,7 +52,7 @@ export const votersMax = 9;
 
 const fileOf = (store: AuthStore): string => join(store.directory, 'plan.json');
 
-/** Null if the folder has none. @throws QuorateError `invalid-config` */
+/** Reads the plan, or returns null if the folder has none. @throws QuorateError `invalid-config` */
 export function readPlan(store: AuthStore): Plan | null {
   const file = fileOf(store);
   if (!existsSync(file)) return null;
@@ -89,12 +89,12 @@ export function firstPlan(addresses: readonly string[]): HostsPlan {
   return { platform: 'systemd', founders: hosts.length, hosts, retired: [] };
 }
 
-/** The hosts, without those that another one is about to replace. */
+/** Returns the hosts of the plan, except those that are being replaced. */
 export function stayingHosts({ hosts }: HostsPlan): readonly PlannedHost[] {
   return hosts.filter(({ id }) => !hosts.some(({ replaces }) => replaces === id));
 }
 
-/** Whether the host is to replace one that the plan still has. */
+/** Whether the host is to replace another host that is still in the plan. */
 export function isReplacing({ hosts }: HostsPlan, { replaces }: PlannedHost): boolean {
   return hosts.some(({ id }) => id === replaces);
 }

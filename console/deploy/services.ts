@@ -13,15 +13,15 @@ import * as at from './layout.js';
 export interface Ownership {
   readonly path: string;
   readonly mode: number;
-  /** Default: root. */
+  /** The user who owns the path. Default: root. */
   readonly owner?: string;
   readonly group?: string;
 }
 
 export interface HostFile extends Ownership {
-  /** What the file should hold, given what it holds; null: it does not exist. */
+  /** Returns the desired content, given the current content. `present` is null if the file does not exist. */
   content(present: string | null): string;
-  /** A change needs no restart of the service. */
+  /** True if a change to this file takes effect without a restart of the service. */
   readonly isLive?: boolean;
 }
 
@@ -29,7 +29,7 @@ export interface Service {
   readonly unit: string;
   readonly user: string;
   readonly home: string;
-  /** Parents come first. */
+  /** The folders to create, with parents before their children. */
   readonly folders: readonly Ownership[];
   readonly files: readonly HostFile[];
 }
@@ -62,7 +62,8 @@ export function natsService({ natsFiles, natsState }: Bundle, natsProgram: strin
     files: [
       ...natsFiles.map(({ name, text }) => readable(name, () => text)),
       readable(at.natsLocalFile, (present) => present ?? local),
-      // The server's own copy of the account may hold later revocations than the bundle's.
+      // Keep an existing file, because the server's own copy of the account may contain later revocations than the
+      // bundle's.
       ...natsState.map(({ name, text }) => ({
         ...own(name, 0o600),
         content: (present: string | null) => present ?? text,
@@ -112,7 +113,10 @@ export function routerService(token: EnrolmentToken): Service {
   };
 }
 
-/** A controller rotates its key on its host, and an older bundle of the same deployment must not bring the revoked one back. */
+/**
+ * Chooses between the installed key and the bundle's key. A controller rotates its key on its host, and an older bundle
+ * of the same deployment must not bring back the revoked key.
+ */
 export function laterKey(present: string | null, offered: string): string {
   const [held, given] = [userClaimsOf(present ?? ''), userClaimsOf(offered)];
   const isLater = held !== null && held.iss === given?.iss && held.iat >= given.iat;
@@ -145,7 +149,10 @@ export function controllerConfig({ cluster, servers, id, bootstrapExpect }: Bund
   });
 }
 
-/** The shipped unit as it is, and a drop-in with the paths of this host's programs. `systemctl edit` overrides both. */
+/**
+ * Returns the files of a unit: the shipped unit, unchanged, and a drop-in with the paths of this host's programs.
+ * `systemctl edit` overrides both.
+ */
 function unitOf(name: string, command: readonly string[]): { readonly folder: Ownership; readonly files: HostFile[] } {
   const path = join(at.unitFolder, name);
   const shipped = readTextFile(join(packageRoot, 'deploy', 'systemd', name));
@@ -159,7 +166,7 @@ function unitOf(name: string, command: readonly string[]): { readonly folder: Ow
   };
 }
 
-/** A word of `ExecStart=`, in which `%` begins a specifier and `$` a variable. */
+/** Quotes a word for `ExecStart=`, in which `%` begins a specifier and `$` begins a variable. */
 export function unitWord(word: string): string {
   return /^[\w@+=:,./-]+$/.test(word) ? word : JSON.stringify(word).replaceAll(/[%$]/g, '$&$&');
 }

@@ -13,7 +13,7 @@ import * as at from './layout.js';
 import { logOf, stopped, unitState, withLog } from './system.js';
 
 const lookEveryMs = 300;
-/** Controllers publish their status once a second. */
+/** How long to wait for the statuses of the other controllers, which publish them once a second. */
 const othersHeardMs = 2_000;
 
 export interface Patience {
@@ -22,8 +22,8 @@ export interface Patience {
 }
 
 /**
- * Polls until `look` finds something; undefined if the time is up.
- * @throws QuorateError `process-ended`, with its log, if one of the units stops meanwhile.
+ * Polls until `look` returns a value, and returns that value. Returns undefined on timeout.
+ * @throws QuorateError `process-ended`, with the unit's log, if one of the units stops meanwhile.
  */
 async function whileRunning<T>(
   units: readonly string[],
@@ -83,7 +83,7 @@ export async function awaitController(bundle: Bundle, patience: Patience): Promi
       throw silence(`${id} runs, but publishes no status`, at.units.controller);
     const hasLeft = (): true | undefined => heard.get(id)?.state !== 'blank' || undefined;
     await whileRunning(units, { ...patience, timeoutMs: othersHeardMs }, hasLeft);
-    // The last founder sees the cluster begin.
+    // If all expected founders are running, wait until they have formed the cluster.
     if (heard.size >= (bootstrapExpect ?? Number.POSITIVE_INFINITY)) await whileRunning(units, patience, hasLeft);
     return controllerFinding(bundle, [...heard.values()]);
   } finally {
@@ -91,7 +91,10 @@ export async function awaitController(bundle: Bundle, patience: Patience): Promi
   }
 }
 
-/** Pure. `heard`: the last status of each controller. */
+/**
+ * Evaluates the state of the installed controller from `heard`, the last status of each controller. This function is
+ * pure.
+ */
 export function controllerFinding(
   { cluster, id, bootstrapExpect }: Pick<Bundle, 'cluster' | 'id' | 'bootstrapExpect'>,
   heard: readonly Pick<NodeStatus, 'node' | 'state'>[],
@@ -116,7 +119,7 @@ export function controllerFinding(
   return warn(check, `${id} runs and hears the others, but is still blank`, '`quorate status` says why.');
 }
 
-/** A router can be asked nothing, so its log is the evidence. */
+/** Waits until the router has received the model. A router answers no requests, so this watches its log. */
 export async function awaitRouter(id: string, patience: Patience): Promise<Finding> {
   const unit = at.units.router;
   const state = unitState(unit);

@@ -1,9 +1,9 @@
-/** The programs of the host that an installation runs: systemd's, and those for users. */
+/** Runs the system programs that an installation needs: the systemd tools, and the tools that manage users. */
 import { spawnSync } from 'node:child_process';
 import { QuorateError } from '../../messaging/errors.js';
 import { shellWord } from '../../messaging/text/shell-word.js';
 
-/** Longer than the stop of a unit may take. */
+/** Timeout for a program. It is longer than a unit may take to stop. */
 const runMaxMs = 120_000;
 /** `su` and some remote shells leave these folders out of PATH. */
 export const systemFolders = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -19,7 +19,7 @@ export function outputOf(program: string, ...args: readonly string[]): string | 
   return status === 0 ? stdout.trim() : null;
 }
 
-/** @throws QuorateError `operation-failed` with the program's own words. */
+/** Runs a program. @throws QuorateError `operation-failed` with the program's error output. */
 export function run(program: string, ...args: readonly string[]): void {
   const { status, stderr, error } = spawn(program, args);
   if (status === 0) return;
@@ -29,7 +29,7 @@ export function run(program: string, ...args: readonly string[]): void {
   });
 }
 
-/** Null if there is no such user or group. */
+/** Returns the numeric id of a user or group, or null if it does not exist. */
 export function idOf(kind: 'passwd' | 'group', name: string): number | null {
   const entry = name === 'root' ? 'root:x:0' : outputOf('getent', kind, name);
   return entry === null ? null : Number(entry.split(':')[2]);
@@ -38,7 +38,7 @@ export function idOf(kind: 'passwd' | 'group', name: string): number | null {
 export interface UnitState {
   readonly isActive: boolean;
   readonly isEnabled: boolean;
-  /** Changes with each start of the unit's process. */
+  /** systemd's invocation id, which changes with each start of the unit's process. */
   readonly invocation: string;
   /** Start of that process, in milliseconds since 1970. */
   readonly startedAt: number;
@@ -48,7 +48,7 @@ export function unitState(unit: string): UnitState {
   const properties = '--property=ActiveState,UnitFileState,InvocationID,ExecMainStartTimestampMonotonic';
   const lines = (outputOf('systemctl', 'show', properties, unit) ?? '').split('\n');
   const value = (name: string): string => lines.find((line) => line.startsWith(`${name}=`))?.split('=')[1] ?? '';
-  // Both are readings of CLOCK_MONOTONIC.
+  // `process.hrtime` and systemd's timestamp both use CLOCK_MONOTONIC, so they can be subtracted.
   const runningMs =
     (Number(process.hrtime.bigint() / 1_000n) - Number(value('ExecMainStartTimestampMonotonic'))) / 1_000;
   return {
@@ -59,7 +59,7 @@ export function unitState(unit: string): UnitState {
   };
 }
 
-/** The last lines about one start of a unit: its own, and those of systemd. */
+/** Returns the last journal lines of one invocation of a unit, including systemd's own messages about it. */
 export function logOf({ invocation }: UnitState, lines: number): string {
   const only = [`_SYSTEMD_INVOCATION_ID=${invocation}`, '+', `INVOCATION_ID=${invocation}`];
   return outputOf('journalctl', '--quiet', '--no-pager', '--output=cat', `--lines=${lines}`, ...only) ?? '';
@@ -67,7 +67,7 @@ export function logOf({ invocation }: UnitState, lines: number): string {
 
 const logLinesShown = 8;
 
-/** A remedy that begins with the end of the unit's log. */
+/** Returns a remedy text that shows the last lines of the unit's log, followed by `advice`. */
 export function withLog(unit: string, advice: string, state = unitState(unit)): string {
   outputOf('journalctl', '--sync');
   return `${logOf(state, logLinesShown)}\n${advice} The whole log: \`journalctl --unit ${unit}\`.`.trimStart();

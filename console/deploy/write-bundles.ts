@@ -1,4 +1,4 @@
-/** Makes the keys and the bundles that a plan for hosts needs. */
+/** Generates the keys and the bundles for the hosts of a plan. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../messaging/text/text-file.js';
@@ -11,7 +11,7 @@ import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './pla
 
 export const bundleFileOf = (store: AuthStore, id: string): string => join(store.directory, 'bundles', `${id}.bundle`);
 
-/** Makes the hosts of the plan the NATS servers of the deployment. */
+/** Records the hosts of the plan as the NATS servers of the deployment. */
 export async function adoptHosts(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
   const addresses = stayingHosts(plan).map(({ address }) => address);
   await setHosts(store, addresses, now);
@@ -33,7 +33,10 @@ export async function ensureKey(store: AuthStore, id: string, now: number): Prom
   return true;
 }
 
-/** Each bundle gets a new certificate. Returns the path of the file; null if the controller's key was revoked. */
+/**
+ * Writes the bundle of a host, with a new certificate. Returns the path of the file, or null if the controller's key
+ * was revoked.
+ */
 export async function writeBundle(
   store: AuthStore,
   plan: HostsPlan,

@@ -1,14 +1,14 @@
-/** Facts found by `quorate check nats`, and the only input of its judgement. */
+/** The facts that `quorate check nats` gathers. Its findings are derived from these facts alone. */
 import type { Certificate, ServerProbe } from './server-probe.js';
 
 export type Role = (typeof checkedRoles)[number];
 export const checkedRoles = ['controller', 'router', 'operator', 'read-only'] as const;
 
-/** What the server allowed after login. The counts end at what a deployment needs. */
+/** The limits that were measured after login. Counting stops at the number that a deployment needs. */
 export interface Limits {
   readonly payloadBytes: number;
   readonly subscriptions: number;
-  /** Connections that could be opened besides those of other clients. */
+  /** Number of connections that could be opened, in addition to those of other clients. */
   readonly connections: number;
 }
 
@@ -38,7 +38,7 @@ export interface ServerFacts {
 export interface RouteFacts {
   readonly from: string;
   readonly to: string;
-  /** Null: the message did not arrive. */
+  /** The delivery time, or null if the message did not arrive. */
   readonly ms: number | null;
 }
 
@@ -47,7 +47,7 @@ export interface NatsFacts {
   readonly role: Role;
   readonly name: string;
   readonly servers: readonly ServerFacts[];
-  /** Null: the credentials allow no subject for this test. */
+  /** The results of the route test, or null if the credentials allow no subject for that test. */
   readonly routes: readonly RouteFacts[] | null;
   /** Certificates and credentials that the operator gave, with their expiry. */
   readonly ownCertificates: readonly Certificate[];

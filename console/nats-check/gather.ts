@@ -1,4 +1,7 @@
-/** Tests each NATS server: its own description, login, permissions, speed, and whether messages reach the other servers. */
+/**
+ * Tests each NATS server: its INFO line, login, permissions, round-trip time, and whether messages reach the other
+ * servers.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
@@ -42,7 +45,8 @@ export async function gatherNats(options: GatherOptions): Promise<NatsFacts> {
     const logins = await Promise.all(options.connection.servers.map((url) => logIn(url, options, given.tls, entered)));
     const routes = await tryRoutes(entered, options);
     await Promise.allSettled(entered.map(({ connection }) => connection.close()));
-    // An account's limit of connections holds for all servers together, so each server is tested while no other one is used.
+    // Test one server at a time, with no other connection open, because an account's connection limit applies to all
+    // servers together.
     const servers: ServerFacts[] = [];
     for (const login of logins) servers.push(login.isAccepted ? await tryServer(login.facts, options) : login.facts);
     return { now: Date.now(), role, name, servers, routes, ownCertificates: given.certificates };
@@ -129,7 +133,7 @@ async function tryPermissions(connection: NatsConnection, { publish, subscribe }
   const denied = new Set<string>();
   watchRefusals(connection, (operation, subject) => denied.add(`${operation} ${subject}`));
   for (const subject of publish) connection.publish(subject);
-  // Unsubscribe at once, so that messages for a controller do not end here.
+  // Unsubscribe immediately, so that messages meant for a controller are not delivered to this connection.
   for (const { subject, queue } of subscribe)
     connection.subscribe(subject, { queue, callback: () => undefined }).unsubscribe();
   await connection.flush();
@@ -149,8 +153,8 @@ function watchRefusals(connection: NatsConnection, refused: (operation: string, 
 }
 
 /**
- * Tests the routes on the first subject on which the credentials allow both publishing and subscribing. Null: there is no such
- * subject.
+ * Tests the routes between the servers, using the first subject on which the credentials allow both publishing and
+ * subscribing. Returns null if there is no such subject.
  */
 async function tryRoutes(entered: readonly Entered[], options: GatherOptions): Promise<readonly RouteFacts[] | null> {
   if (entered.length < 2) return [];
@@ -163,7 +167,10 @@ async function tryRoutes(entered: readonly Entered[], options: GatherOptions): P
   return null;
 }
 
-/** Publishes one message at each server, which all others should deliver. Null: the subject is not allowed. */
+/**
+ * Publishes a message on each server, and checks that all other servers deliver it. Returns null if the subject is not
+ * allowed.
+ */
 async function exchange(
   entered: readonly Entered[],
   subject: string,
@@ -212,16 +219,15 @@ const routeMessageSchema = z.object({ from: z.string(), at: z.number() });
 const routeAgainMs = 200;
 const routeWaitMaxMs = 3_000;
 
-// ------------------------------------------------------------------------------------------------------------ the given files
-
-/** Contents of the given files. @throws QuorateError `invalid-config` if one cannot be read */
+/** The contents of the TLS files that the operator gave, and the expiry dates of the certificates and credentials. */
 interface Given {
   readonly tls: TlsGiven | undefined;
   readonly certificates: readonly Certificate[];
 }
 
+/** @throws QuorateError `invalid-config` if one of the files cannot be read. */
 function readGiven({ tls, credsFile }: GatherOptions['connection']): Given {
-  // A missing file is named before any server is tried.
+  // Read the creds file now, so that a missing file is reported before any server is tested.
   fileGiven(credsFile);
   return {
     tls: tls && {

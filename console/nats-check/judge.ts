@@ -1,4 +1,7 @@
-/** Judges the collected facts for a deployment, and returns findings like all other checks. Pure. */
+/**
+ * Evaluates the gathered facts against the needs of a deployment, and returns findings in the same form as all other
+ * checks. This module is pure.
+ */
 import { fail, ok, warn } from '../../messaging/finding.js';
 import {
   connectionsPerController,
@@ -59,7 +62,7 @@ function isBefore(version: string, [majorMin, minorMin]: readonly [number, numbe
   return major < majorMin || (major === majorMin && minor < minorMin);
 }
 
-/** The finding about a version of nats-server that is too old or not advised; none for any other. */
+/** Returns a finding if this version of nats-server is too old or not recommended, and no finding otherwise. */
 export function oldVersionFindings(where: string, version: string): readonly Finding[] {
   const check = 'nats-version';
   const said = `${where} runs nats-server ${version}`;
@@ -130,7 +133,10 @@ function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
   );
 }
 
-/** Servers know of each other only if there is a route between them. */
+/**
+ * Infers the routes from the peers that each server advertises, if they cannot be tested. Servers know of each other
+ * only if there is a route between them.
+ */
 function gossipFinding(all: readonly { readonly url: string; readonly probe: ServerProbe }[]): Finding {
   const check = 'nats-routes';
   const alone = all.filter(({ probe }) => probe.info.connect_urls.length < all.length);

@@ -16,10 +16,13 @@ import {
 } from '../../messaging/nats/needs.js';
 import type { Limits, Role } from './facts.js';
 
-/** Three controllers and one operator. */
+/** The number of connections that three controllers and one operator need. */
 const connectionsOfCluster = 3 * connectionsPerController + 1;
 
-/** An operator checks for the whole deployment, whose controllers share the limits of the account. */
+/**
+ * Returns the limits that a role needs. An operator is checked against the needs of the controllers, because it checks
+ * for the whole deployment, whose controllers share the limits of the account.
+ */
 export function needsOf(role: Role) {
   return role === 'router'
     ? { who: 'a router', subscriptions: routerSubscriptionsNeeded, connections: 1, connectionsWished: 1 }
@@ -31,7 +34,10 @@ export function needsOf(role: Role) {
       };
 }
 
-/** `connection` was opened with `options`, and has made a round trip: by then the server has announced the user's own limit. */
+/**
+ * Measures the limits. `connection` must have been opened with `options`, and must have completed a round trip, because
+ * only then has the server announced the user's own payload limit.
+ */
 export async function tryLimits(connection: NatsConnection, options: ConnectionOptions, role: Role): Promise<Limits> {
   const needs = needsOf(role);
   return {
@@ -68,7 +74,8 @@ async function countConnections(options: ConnectionOptions, wanted: number): Pro
     while (opened.length < wanted) opened.push(await openConnection(options));
     return wanted;
   } catch (error) {
-    // The same credentials were accepted a moment ago, so a server that hangs up without a reason is at its limit too.
+    // A server that hangs up without a reason also counts as being at its limit, because it accepted the same
+    // credentials a moment ago.
     const { cause } = toQuorateError(error);
     if (exceededLimitOf(cause) === 'connections' || isHangUp(cause)) return opened.length;
     throw error;

@@ -50,20 +50,24 @@ export interface TlsGiven {
   readonly handshakeFirst?: boolean | undefined;
 }
 
-/** More than the first line of any server. */
+/** Maximum number of bytes to read for the INFO line. No server sends a longer one. */
 const infoBytesMax = 64 * 1024;
 const chainMax = 8;
 
 class Silence extends Error {}
 
-/** @throws Error with the reason if the server reveals nothing; a QuorateError if the remedy is known. */
+/**
+ * Reads the INFO line and the certificates of a server.
+ * @throws Error with the reason if they cannot be read, or a QuorateError if the remedy is known.
+ */
 export async function probeServer(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   if (isWebSocket(url)) return probeWebSocket(url, tls, timeoutMs);
   try {
     return await probeSocket(url, tls, timeoutMs);
   } catch (error) {
     const isFirst = tls?.handshakeFirst === true;
-    // Each side waits for the other if only the server expects TLS first, until one of them gives up.
+    // Client and server may disagree on whether the TLS handshake comes first, so try the other order. If only the
+    // server expects TLS first, each side waits for the other until one gives up.
     const mayBeOrder = isFirst
       ? error instanceof Error && /wrong version/.test(error.message)
       : error instanceof Silence;
@@ -92,14 +96,15 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
     await once(socket, 'connect');
     const first = tls?.handshakeFirst === true ? await secured() : null;
     const info = await infoFrom(first ?? socket);
-    // Time until the first line arrived: the TCP handshake and the line, at least one round trip.
+    // This is the time until the INFO line arrived. It includes the TCP handshake, so it is at least one round trip.
     const roundTripMs = performance.now() - began;
     const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
     const examined = first ?? (speaksTls ? await secured() : null);
     return { info, roundTripMs, tls: examined && tlsOf(examined) };
   } finally {
     clearTimeout(timer);
-    // The TLS socket goes first: Node crashes if the socket below it is destroyed while it still reads.
+    // Destroy the TLS socket first, because Node crashes if the underlying socket is destroyed while the TLS socket is
+    // still reading.
     for (const each of sockets.toReversed()) each.destroy();
   }
 }
@@ -163,7 +168,10 @@ function parsedOrNothing(text: string): unknown {
   }
 }
 
-/** The certificate is only examined, so an untrusted one is accepted: no data is sent over this connection. */
+/**
+ * TLS options that accept an untrusted certificate. This is safe, because the certificate is only examined, and no data
+ * is sent over the connection.
+ */
 const examining = ({ ca, cert, key }: TlsGiven = {}) => ({ ca, cert, key, rejectUnauthorized: false });
 
 function secureSocket(socket: Socket, hostname: string, given: TlsGiven | undefined): TLSSocket {

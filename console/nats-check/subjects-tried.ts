@@ -1,7 +1,8 @@
 /**
- * Subjects for testing the permissions of a role without side effects. They come from the table of permissions. Where a rule
- * allows any name, the test uses one that nobody has, so its messages reach no one. Where a rule allows a single subject, another
- * client may listen there and misread an empty message, so such subjects are reported as not tested.
+ * Subjects for testing the permissions of a role without side effects. They are derived from the table of permissions.
+ * If a rule has a wildcard, the test fills in an unused name, so that no client receives its messages. If a rule allows
+ * a single subject, another client may be subscribed to it and misread an empty message, so such subjects are reported
+ * as not tested.
  */
 import { type Permissions, type Principal, permissionsOf } from '../../messaging/nats/permissions.js';
 import type { Role } from './facts.js';
