@@ -1,4 +1,4 @@
-/** Files of the console: the operator's keys, the palette's history, and saved lists. */
+/** The files of the console: the operator's key bindings, the palette's history, and saved lists. */
 // `promises` comes from `node:fs`, because importing `node:fs/promises` slows down the start.
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -16,7 +16,8 @@ export function defaultKeysPath(env: Environment): string {
 }
 
 /**
- * Reads the keys file. A file named by the operator must exist; the usual one need not, and the result is then undefined.
+ * Reads the file of key bindings. A file named by the operator must exist. If the default file is missing, the result
+ * is undefined.
  * @throws QuorateError `invalid-config` if the file cannot be read or contains an error.
  */
 export async function readKeys(given: string | undefined, env: Environment): Promise<Keymap | undefined> {
@@ -45,7 +46,7 @@ export function historyPath(env: Environment): string {
   return join(userFolder('state', env), 'palette-history');
 }
 
-/** One command per line, newest last. An unreadable history does not prevent the start. */
+/** Reads the palette's history, which has one command per line, newest last. An unreadable file counts as empty. */
 export function readHistory(path: string): readonly string[] {
   let text = '';
   try {

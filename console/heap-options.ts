@@ -1,16 +1,19 @@
 /**
- * Gives a controller a heap that fits its work. Node sizes the heap by the memory of the machine, and on a large machine lets
- * garbage grow to several times the data in use. These options can only be given when Node starts, so the process replaces itself
- * before it has loaded anything; its process id and standard streams stay.
+ * Sets heap limits that suit a controller's workload. Node sizes the heap by the memory of the machine, and on a large
+ * machine lets garbage grow to several times the live data. The heap options can only be given when Node starts, so the
+ * process re-executes itself before it has loaded anything. It keeps its process id and standard streams.
  */
 import { getHeapStatistics } from 'node:v8';
 
-/** In MiB. A smaller young generation costs throughput. Below 2 GiB, V8 collects the old one before it has doubled. */
+/**
+ * Sizes of the young and the old generation, in MiB. A smaller young generation would cost throughput. With a limit
+ * below 2 GiB, V8 collects the old generation before it has doubled in size.
+ */
 const semiSpaceMebibytes = 8;
 const oldSpaceMebibytes = 2_000;
 
 /**
- * The options to add. There are none if the operator has sized any part of the heap.
+ * Returns the Node options to add. There are none if the operator has sized any part of the heap.
  * @param given the options of Node, from its command line and from `NODE_OPTIONS`
  */
 export function heapOptions(given: string, heapLimitBytes: number): readonly string[] {
@@ -27,15 +30,16 @@ export function namesDescriptor(argv: readonly string[], env: NodeJS.ProcessEnv)
   return [...argv, ...Object.values(env)].some((value) => /\/(dev|proc\/self)\/fd\//.test(value ?? ''));
 }
 
-/** Returns only if the process goes on as it is. */
+/** Re-executes the process with the heap options. Returns only if that is unnecessary or impossible. */
 export function restartWithHeapOptions(): void {
   const { execArgv, execPath, argv0, argv, env } = process;
   const added = heapOptions([...execArgv, env['NODE_OPTIONS'] ?? ''].join(' '), getHeapStatistics().heap_size_limit);
-  // The channel to a parent that used `fork` would be lost.
+  // Do not re-execute a child of `fork`, because its IPC channel to the parent would be lost.
   if (added.length === 0 || process.send !== undefined || namesDescriptor(argv, env)) return;
   try {
     process.execve?.(execPath, [argv0, ...added, ...execArgv, ...argv.slice(1)], env);
   } catch {
-    // The platform or Node's permission model does not allow it. The controller then only needs more memory.
+    // The platform or Node's permission model does not allow `execve`. The only consequence is that the controller uses
+    // more memory.
   }
 }

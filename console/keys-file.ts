@@ -1,6 +1,7 @@
 /**
- * Reads the operator's own keys: a YAML file that assigns other keys to actions of the key table. The file is checked before the
- * console opens. A key that would never work, or have two meanings, is refused with its position.
+ * Reads the operator's key bindings, a YAML file that assigns other keys to actions of the key table. The file is
+ * checked before the console opens. A key that would never work, or would have two meanings, is rejected with an error
+ * that names its position.
  */
 import * as z from 'zod';
 import { QuorateError } from '../messaging/errors.js';
@@ -8,7 +9,7 @@ import { didYouMean } from './cli/output/suggest.js';
 import { type Binding, bindings, contexts, type Keymap, keymapOf } from './keys.js';
 import { graphemes } from './presentation/text.js';
 
-/** `list: { down: [n, down] }`: by context and action, the keys that replace those of the table. */
+/** The file maps each context and action to the keys that replace the defaults, as in `list: { down: [n, down] }`. */
 const fileSchema = z
   .record(
     z.string(),
@@ -39,7 +40,7 @@ export function remapped(given: unknown, path: string): Keymap {
   return keymapOf(changed);
 }
 
-/** Leaves out bindings that yield, if another one of their context has the key. */
+/** Removes each binding marked with `yields` if another binding in the same context uses one of its keys. */
 function withoutTaken(all: readonly Binding[]): readonly Binding[] {
   return all.filter(
     ({ yields, context, action, keys }) =>

@@ -1,7 +1,7 @@
 /**
- * The key table, which defines every key of the console. The help screens, the footer and docs/console.md are made from it. No
- * key changes the cluster directly: commands do that, after a typed confirmation. A file of the operator may assign other keys to
- * the actions, but cannot add actions.
+ * The key table, which defines every key of the console. The help screens, the footer and docs/console.md are generated
+ * from it. No key changes the cluster directly; only commands do, after a typed confirmation. The operator's key file
+ * may assign other keys to the actions, but cannot add actions.
  */
 
 export const contexts = [
@@ -104,11 +104,11 @@ export interface Binding {
   readonly context: KeyContext;
   readonly keys: readonly string[];
   readonly help: string;
-  /** Word in the footer. Keys without one appear only in the help. */
+  /** The label in the footer. Keys without a label appear only in the help. */
   readonly footer?: string;
   /**
-   * Added after the first release. If the operator's key map already uses this key, the operator's binding wins, so that existing
-   * key maps stay valid.
+   * Marks a binding that was added after the first release. If the operator's key map already uses this key, the
+   * operator's binding wins, so that existing key maps stay valid.
    */
   readonly yields?: true;
 }
@@ -241,7 +241,7 @@ export const bindings: readonly Binding[] = [
 /** The bindings, and a function that looks up keys. */
 export interface Keymap {
   readonly bindings: readonly Binding[];
-  /** The action of a key. The first context that has the key decides. */
+  /** Returns the action of a key, from the first context in `where` that binds the key. */
   readonly actionOf: (key: string, where: readonly KeyContext[]) => Action | null;
 }
 
@@ -275,12 +275,15 @@ export function keyFor({ bindings: given }: Keymap, action: Action): string {
   return keyLabel(given.find((each) => each.action === action)?.keys[0] ?? '');
 }
 
-/** How to type a command of the palette, whose key is `paletteKey`: `:join n4`, or `ctrl-p join n4`. */
+/**
+ * Formats what the operator types to run a palette command, such as `:join n4` or `ctrl-p join n4`. `paletteKey` is the
+ * key that opens the palette.
+ */
 export function commandHint(paletteKey: string, command: string): string {
   return /^[^\p{L}\p{N}]?$/u.test(paletteKey) ? `${paletteKey}${command}` : `${paletteKey} ${command}`;
 }
 
-/** The first key of each action in the nearest of the contexts, as shown to the operator. */
+/** Returns the label of each action's first key, taken from the first context in `where` that binds the action. */
 export function keysIn({ bindings: given }: Keymap, where: readonly KeyContext[], actions: readonly Action[]): string {
   const nearest = where.flatMap((context) => given.filter((each) => each.context === context));
   return actions

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The command `quorate`. The version of Node is checked before anything else is loaded, because better-sqlite3 crashes an old
-// Node.
+// Entry point of the `quorate` command. The version of Node is checked before anything else is loaded, because
+// better-sqlite3 crashes old versions of Node.
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import path from 'node:path';
@@ -17,7 +17,7 @@ function keepCompiledCode(): void {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const { uid, mtimeMs } = statSync(folder);
-    // With `sudo` the folder may belong to another user, whose code must not run as root.
+    // With `sudo`, the folder may belong to another user, whose cached code must not run as root.
     if (uid !== process.getuid?.()) return;
     // Each version of the program adds its own code, so empty the folder from time to time.
     if (Date.now() - mtimeMs > compiledCodeKeptMs) rmSync(folder, { recursive: true });

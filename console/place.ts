@@ -1,4 +1,6 @@
-/** Paths of this program. Compiled and packed, this file is equally deep below the package's folder. */
+/**
+ * Paths of this program. This file is at the same depth below the package root in the compiled and in the packed build.
+ */
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 

@@ -1,4 +1,7 @@
-/** Finds out whether NATS lets an operator change the cluster, so that nobody types a confirmation in vain. */
+/**
+ * Finds out whether NATS permits an operator to change the cluster, so that a read-only operator is not asked for a
+ * confirmation in vain.
+ */
 import { QuorateError } from '../messaging/errors.js';
 import { newRequestId } from '../messaging/identifiers.js';
 import type { NatsConnection } from '../messaging/nats/connection.js';
@@ -12,13 +15,17 @@ export interface Operator {
   readonly as: string;
 }
 
-/** The NATS server refuses within a round trip. Without its answer, the operator is not taken for read-only. */
+/**
+ * How long to wait for a permission error, which the NATS server sends within a round trip. If none arrives, the
+ * operator is not treated as read-only.
+ */
 const refusalMaxMs = 1_000;
 
 /**
- * NATS does not tell a client its permissions, so this sends requests that only administrators may send, in forms that change
- * nothing. `log.level` without a level only reads it. Hand-written permissions may leave out just that verb, so a refusal is
- * confirmed with an `operation.start` without parameters, which a controller would reject.
+ * Whether the operator has read-only access. NATS does not report its permissions to a client, so this sends requests
+ * that only administrators may send, in forms that change nothing. `log.level` without a level only reads the level.
+ * Hand-written permissions may omit just that verb, so a denial is confirmed with an `operation.start` without
+ * parameters, which a controller would reject.
  */
 export async function isReadOnly(connection: NatsConnection, { cluster, as }: Operator): Promise<boolean> {
   const isDenied = async (verb: ApiVerb): Promise<boolean> => {
@@ -30,7 +37,8 @@ export async function isReadOnly(connection: NatsConnection, { cluster, as }: Op
       return natsFailureOf(error) === 'not-permitted';
     }
   };
-  // Credentials that do not belong to this name may not even read. The first request of the command reports that.
+  // If even reading is denied, the credentials do not belong to this name and are not read-only. The command's first
+  // request reports that error.
   return (await isDenied('log.level')) && (await isDenied('operation.start')) && !(await isDenied('status.get'));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Themes, and the glyphs and words that express the same without colour. A tone names a meaning, not a colour; each theme defines
- * its appearance for the colours that the terminal has.
+ * Colour themes, and the glyphs and words that convey the same meaning without colour. A tone names a meaning rather
+ * than a colour. Each theme defines how a tone looks at the terminal's colour depth.
  */
 import type { Level } from '../messaging/health/level.js';
 import { nearestIndexed } from './indexed-colors.js';
@@ -41,7 +41,7 @@ export type Theme = Readonly<Record<Tone, Looks>>;
 export const themeNames = ['dark', 'light', 'colour-blind', 'none'] as const;
 export type ThemeName = (typeof themeNames)[number];
 
-/** Number of colours that a terminal shows: all, xterm's 256, its own sixteen, or none. */
+/** The colour depths of terminals: true colour, xterm's 256 colours, the terminal's own sixteen, or none. */
 export const colorDepths = ['all', '256', '16', 'none'] as const;
 export type ColorDepth = (typeof colorDepths)[number];
 
@@ -59,11 +59,14 @@ interface Palette {
   readonly warn: string;
   readonly bad: string;
   readonly accent: string;
-  /** Null: the terminal's own text colour, fainter. */
+  /** The colour of dim text. Null means a faint version of the terminal's own text colour. */
   readonly dim: string | null;
   readonly rule: string;
   readonly onBadge: string;
-  /** Null: the selected row is inverted, because none of the sixteen colours suits all texts on it. */
+  /**
+   * The background of the selected row. Null means that the row is inverted, because none of the sixteen colours is a
+   * legible background for all texts.
+   */
   readonly selection: string | null;
   readonly chart: string;
 }
@@ -139,7 +142,10 @@ const palettes: Readonly<Record<Coloured, Palette>> = {
   },
 };
 
-/** The user chooses the terminal's own colours, so only those that are legible in all common choices are used. */
+/**
+ * Palettes for terminals with sixteen colours. Users configure these colours themselves, so the palettes use only those
+ * that are legible in all common colour schemes.
+ */
 const palettesOf16: Readonly<Record<Coloured, Palette>> = {
   dark: {
     ok: 'green',
@@ -179,7 +185,7 @@ const palettesOf16: Readonly<Record<Coloured, Palette>> = {
   },
 };
 
-/** Without colours: bold, inversion and words carry the meaning. */
+/** The theme without colours, in which bold text, inversion and words carry the meaning. */
 const withoutColor: Theme = {
   plain: {},
   strong: { bold: true },

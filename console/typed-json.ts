@@ -1,8 +1,11 @@
-/** `JSON.parse` lets the last of two equal keys win without a word. This module finds such keys. */
+/** Finds duplicate keys in JSON. `JSON.parse` silently keeps the last value of a duplicate key. */
 
 const tokens = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g;
 
-/** The first key that one object has twice, and its line; null if there is none. `text` is valid JSON. */
+/**
+ * Returns the first key that occurs twice in one object, with its line, or null if there is none. `text` must be valid
+ * JSON.
+ */
 export function repeatedJsonKey(text: string): { readonly key: string; readonly line: number } | null {
   const open: Set<string>[] = [];
   for (const { 0: token, 1: quoted, 2: colon, index } of text.matchAll(tokens)) {

@@ -1,8 +1,11 @@
 /**
- * Reads YAML without losing what was typed. Plain YAML turns 0815, 1.10 and 8949020000012345678 into numbers, which print as 815,
- * 1.1 and a rounded number. Here a value is a number only if the number prints exactly as it was typed; otherwise it stays text.
- * A field that needs text converts with `String` and gets the original. Only within the data of a config and within a schema, where
- * no field says what it needs, 1.0 and 1e-5 are numbers as in JSON.
+ * Reads YAML without losing what was typed. Plain YAML turns 0815, 1.10 and 8949020000012345678 into numbers, which
+ * print as 815, 1.1 and a rounded number. Here, a value is a number only if the number prints exactly as it was typed;
+ * otherwise it stays a string. A field that needs a string can therefore convert the value with `String` and get the
+ * original text.
+ *
+ * The exceptions are the data of a config and a schema, where the types of the fields are unknown. There, 1.0 and 1e-5
+ * are numbers, as in JSON.
  */
 import {
   Composer,
@@ -33,7 +36,10 @@ const scalar = (name: string, test: RegExp, resolve: (source: string) => unknown
   resolve,
 });
 
-/** At most fifteen digits, which a JavaScript number always keeps exactly. */
+/**
+ * The scalar types that are recognised. Numbers have at most fifteen digits, which a JavaScript number always keeps
+ * exactly.
+ */
 const exactScalars: ScalarTag[] = [
   scalar('null', /^(?:~|null|Null|NULL)?$/, () => null),
   scalar('bool', /^(?:true|false)$/, (source) => source === 'true'),
@@ -45,12 +51,13 @@ const options: ParseOptions & DocumentOptions & SchemaOptions = {
   schema: 'failsafe',
   customTags: exactScalars,
   merge: true,
-  // The library compares each key with all others, which takes a minute for 30,000 keys. `refuseMisleading` uses a set.
+  // The library's check compares each key with all others, which takes a minute for 30,000 keys. `refuseMisleading`
+  // finds duplicate keys with a set instead.
   uniqueKeys: false,
   logLevel: 'silent',
 };
 
-/** The library searches all anchors of a document for each alias. */
+/** Maximum number of aliases in a document. It is limited because the library searches all anchors for each alias. */
 const aliasesMax = 10_000;
 
 /** A text that is not valid YAML, or that YAML would read differently from what its author probably meant. */
@@ -73,13 +80,16 @@ export interface YamlDocument {
 }
 
 export interface YamlOptions {
-  /** Numbers and booleans are returned as the typed text too. */
+  /** If true, numbers and booleans are also returned as strings, as they were typed. */
   readonly texts?: boolean;
-  /** The values may begin with `#`, as roles do. Such a value without quotes is a comment, and is refused. */
+  /**
+   * True if values may begin with `#`, as roles do. YAML reads such a value as a comment unless it is quoted, so an
+   * unquoted one is rejected.
+   */
   readonly hasRoles?: boolean;
-  /** A person may have written the text. Typographic quotes around a value are then refused. */
+  /** True if a person may have written the text. Typographic quotes around a value are then rejected. */
   readonly isTyped?: boolean;
-  /** The whole text is a part of a config's data. */
+  /** True if the whole text is part of a config's data. */
   readonly isData?: boolean;
 }
 
@@ -138,7 +148,10 @@ function numbersAsText(_key: unknown, value: unknown): unknown {
 
 const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
-/** A number that is too large to be kept exactly stays text. */
+/**
+ * Converts plain scalars that are valid JSON numbers into numbers, within a config's data or a schema. A number that is
+ * too large to be represented exactly stays a string.
+ */
 function readJsonNumbers(document: Document.Parsed, isData: boolean): void {
   visit(document, {
     Scalar(key, node, ancestors) {
@@ -178,13 +191,16 @@ const quoteRoles =
 
 const readAsComment = (word: string): string => `YAML reads ${word} as a comment, not as a value`;
 
-/** Other tags, such as `!!binary` and `!!set`, give values that JSON does not have. */
+/** The supported YAML tags. Others, such as `!!binary` and `!!set`, produce values that JSON cannot represent. */
 const knownTag = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge))$/;
 
-/** Text between the quotes of a word processor, which are letters to YAML. */
+/** Matches text in the typographic quotes of a word processor, which YAML treats as ordinary characters. */
 export const inTypographicQuotes = /^[“”„‘‚].*[“”‘’]$/su;
 
-/** Refuses repeated keys, aliases without an anchor, unknown tags and, given the `text`, values that became comments. */
+/**
+ * Rejects duplicate keys, aliases without an anchor, and unknown YAML tags. If `text` is given, it also rejects values
+ * that YAML has read as comments.
+ */
 function refuseMisleading(
   document: Document.Parsed,
   { text, isTyped }: { readonly text: string | null; readonly isTyped: boolean },
@@ -192,7 +208,10 @@ function refuseMisleading(
 ): void {
   const isJson = (isMap(document.contents) || isSeq(document.contents)) && document.contents.flow === true;
   const anchors = new Map<string, Node>();
-  /** As in `firm: &co Ltd`. Only an alias shows that an anchor was meant. */
+  /**
+   * Anchors on the values of an entity's tags that no alias refers to. Such an anchor, as in `firm: &co Ltd`, was
+   * probably meant as text.
+   */
   const unusedOnTags = new Map<string, Node>();
   let aliases = 0;
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
@@ -256,7 +275,10 @@ function refuseMisleading(
 
 const readAsAnchor = (name: string): string => `YAML reads &${name} as an anchor, not as a value`;
 
-/** The value of a tag is text, even if it looks like a number. */
+/**
+ * Whether the node is in the `tags` map of an entity. The value of such a tag is a string, even if it looks like a
+ * number.
+ */
 function isTag(ancestors: readonly unknown[]): boolean {
   const owner = ancestors.at(-3);
   return isPair(owner) && isScalar(owner.key) && owner.key.value === 'tags';
@@ -291,10 +313,16 @@ function repeatedKey(node: Node): Node | undefined {
 /** How much text after a value is searched for its comment. */
 const commentLengthMax = 300;
 
-/** An indented line with nothing but roles. A key that was commented out ends with a colon, or has a value. */
+/**
+ * Matches an indented next line that contains only roles. It does not match a commented-out key, which ends with a
+ * colon or has a value.
+ */
 const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)*[ \t,]*(?:\n|$)/;
 
-/** A comment that is probably the value or a part of it: `roles: #db`, `name: Room #12`, or `#db` within brackets. */
+/**
+ * Finds a comment that was probably meant as the value or as part of it: `roles: #db`, `name: Room #12`, or `#db`
+ * within brackets.
+ */
 function commentForValue(node: Node, text: string, isText: boolean): string | undefined {
   const [start = 0, end = 0] = node.range ?? [];
   if (isScalar(node)) {
@@ -307,7 +335,7 @@ function commentForValue(node: Node, text: string, isText: boolean): string | un
   return /[[,]\s+(#[\w.:-]+)[ \t]*[,\n]/.exec(text.slice(start, end).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x'))?.[1];
 }
 
-/** The error for the operator. `where` names the file. */
+/** Converts a YAML problem into an error for the operator. `where` names the file. */
 export function yamlError(error: unknown, text: string, where: string, code: ErrorCode = 'invalid-config'): unknown {
   const problem =
     error instanceof YamlProblem
@@ -316,14 +344,18 @@ export function yamlError(error: unknown, text: string, where: string, code: Err
   return invisibleCause(text, where, code) ?? problem;
 }
 
-/** The same for JSON, as a reviver for `JSON.parse`: a number that would lose digits stays text. */
+/**
+ * A reviver for `JSON.parse` that preserves what was typed, as this module does for YAML: a number that would lose
+ * digits stays a string.
+ */
 export function exactNumber(_key: string, value: unknown, from?: { readonly source?: string }): unknown {
   return typeof value === 'number' && String(value) !== from?.source ? (from?.source ?? value) : value;
 }
 
 /**
- * Finds no-break spaces, which come from web pages and word processors, look like ordinary spaces, and are letters to YAML. They
- * are the likely cause when a text was refused. Null: none stands where it would matter.
+ * Returns an error about a no-break space, which is the likely cause when a text was rejected. Such spaces come from
+ * web pages and word processors, and look like ordinary spaces, but YAML does not treat them as whitespace. Returns
+ * null if there is none in a position where it would matter.
  */
 export function invisibleCause(text: string, where: string, code: ErrorCode = 'invalid-config'): QuorateError | null {
   const line = text.split('\n').findIndex((each) => /^[\s-]*\u00a0|^[^:#]*:\u00a0|\u00a0$/u.test(each));

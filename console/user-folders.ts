@@ -16,7 +16,8 @@ export function userFolder(kind: keyof typeof folders, env: Environment): string
 }
 
 /**
- * A container may run under an unknown user without a home. The root folder is then safe, because no other user can write there.
+ * Returns the user's home folder. A container may run under an unknown user without a home. The root folder is then a
+ * safe fallback, because no other user can write there.
  */
 export function homeFolder(): string {
   try {

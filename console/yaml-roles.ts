@@ -2,14 +2,20 @@
 import { isNode, isScalar, isSeq, type Pair } from 'yaml';
 
 const listOfRoles = /Roles$/;
-/** Quoted texts are matched too, so that a `#` within them begins no comment. */
+/** Matches quoted strings and comments. Strings are matched so that a `#` within them is not mistaken for a comment. */
 const textsAndComments = /"(?:[^"\\]|\\.)*"|'[^']*'|(?<=\s)#.*/g;
-/** A comment for people has a space after its `#`, or other words. A key that was commented out ends with a colon. */
+/**
+ * Matches a comment that consists only of roles. It does not match a real comment, which has a space after its `#` or
+ * contains other words, or a commented-out key, which ends with a colon.
+ */
 const onlyRoles = /^(#@?[\p{L}\w][\p{L}\w.:-]*(?<!:))(?:[ \t,]+["']?[#@][\p{L}\w.:-]+["']?)*[ \t,\]]*(?:#\s.*)?$/u;
 /** The rest of a line, and the lines after it that are empty or comments. */
 const trailingLines = /.*(?:\n[ \t]*(?:#.*)?$)*/my;
 
-/** The first role in a comment that stands where an item of this list could, with its offset in `text`. */
+/**
+ * Finds the first role that is in a comment at a position where an item of this list could be. Returns the role and its
+ * offset in `text`.
+ */
 export function roleInComment(
   { key, value }: Pair,
   text: string,
@@ -20,7 +26,7 @@ export function roleInComment(
   const lineStartOf = (offset: number): number => text.lastIndexOf('\n', offset - 1) + 1;
   const isInBrackets = isSeq(value) && value.flow === true;
   const isClosed = isInBrackets || (isScalar(value) && value.source !== '');
-  // A list without brackets ends after its last line break.
+  // The range of a list without brackets ends after its last line break, so start one character earlier.
   trailingLines.lastIndex = valueEnd - 1;
   const end = isClosed ? valueEnd : valueEnd - 1 + (trailingLines.exec(text)?.[0].length ?? 0);
   for (const { 0: found, index } of text.slice(keyEnd, end).matchAll(textsAndComments)) {
