@@ -1,16 +1,18 @@
 /**
- * The state machine: applies a committed entry to the model and returns an outcome. The result depends on the model and the
- * entry alone (no clock, no random numbers, no configuration), so every member reaches the same model and the same outcomes.
+ * The state machine: applies a committed entry to the model and returns an outcome. The result depends only on the
+ * model and the entry (no clock, no random numbers, no configuration), so every member reaches the same model and the
+ * same outcomes.
  *
- * This file checks only rules that depend on the rest of the model: ids and names must be free, versions must match,
- * referenced entities must exist, deleted entities must not be referenced, and tags have a limit in total. The form of a
- * command was checked before it was proposed (`prepare.ts` and `messaging/kinds/kind.ts` say why that is enough).
+ * This file checks only rules that depend on the rest of the model: ids and names must be unused, versions must match,
+ * referenced entities must exist, deleted entities must not be referenced, and the total number of an entity's tags is
+ * limited. The form of a command was validated before it was proposed (`prepare.ts` and `messaging/kinds/kind.ts`
+ * explain why that is enough).
  *
- * Each request id has one outcome. The journal remembers both changes and refusals, and a command with a known id gets the
- * remembered outcome and changes nothing. Refusals must be remembered too: otherwise a late copy of a refused request could
- * still be carried out once the reason for the refusal is gone, although the client was told "refused". The journal reaches
- * back {@link journalIndexesMax} entries. A copy that arrives even later is judged anew, and then the id (`already-exists`)
- * or the version still protects requests that name one.
+ * Each request id has one outcome. The journal records both changes and refusals, and a command with a known id gets
+ * the recorded outcome and changes nothing. If refusals were not recorded, a delayed duplicate of a refused request
+ * could succeed once the reason for the refusal is gone, although the client has received a refusal. The journal covers
+ * the last {@link journalIndexesMax} entries. An even later duplicate is evaluated as a new request. If it specifies an
+ * entity id or a version, the id check (`already-exists`) or the version check still refuses it.
  */
 
 import type { FeatureGate } from '../../messaging/feature-gates.js';
@@ -39,7 +41,7 @@ import { beginTimeline, continueTimeline } from './timeline.js';
 
 /** Outcome of one entry. Its proposer finds it by the index and term of the entry. */
 export type Outcome =
-  /** `repeated`: the request was a retry; `change` is the first one's, at its own index. */
+  /** If `repeated` is set, the request was a retry, and `change` is the original change with its original index. */
   | { readonly type: 'changed'; readonly index: number; readonly change: ChangeRow; readonly repeated: boolean }
   | { readonly type: 'refused'; readonly index: number; readonly code: string; readonly message: string }
   | {
@@ -51,18 +53,18 @@ export type Outcome =
   | { readonly type: 'described'; readonly index: number; readonly member: Member }
   | { readonly type: 'operation'; readonly index: number; readonly revision: number }
   | { readonly type: 'timeline'; readonly index: number; readonly timeline: Timeline }
-  /** `raised`: whether this entry raised the gate, and not an earlier one. */
+  /** `raised` is true if this entry raised the gate, and false if the gate was already raised. */
   | { readonly type: 'gate'; readonly index: number; readonly gate: string; readonly raised: boolean }
   /** An import of an entity that exists already and is identical. */
   | { readonly type: 'unchanged'; readonly index: number; readonly entity: Entity }
-  /** The entities of a file have replaced the earlier ones; the caller did that before. */
+  /** The entities were replaced with those of a snapshot file. The caller has already done the replacement. */
   | { readonly type: 'restored'; readonly index: number; readonly timeline: Timeline }
   | { readonly type: 'succeeded'; readonly index: number }
   | { readonly type: 'nothing'; readonly index: number };
 
 /**
- * Applies entries in one transaction; the position is written with them. Entries at or before the position were applied
- * already and are skipped, so replaying is harmless. Returns the outcomes of those that were applied, in order.
+ * Applies entries in one transaction, which also writes the new position. Entries at or before the current position are
+ * skipped, so replaying is harmless. Returns the outcomes of the applied entries, in order.
  * @param protocol the versions that this controller understands
  * @throws UnappliableEntry, ModelInvariantViolation: this member must stop; nothing of the batch was written.
  */
@@ -83,7 +85,10 @@ export function applyBatch(
   });
 }
 
-/** Fields of the meta that change with every entry. A batch builds one meta object at its end. */
+/**
+ * Applies the entries of one batch. Meta fields that any entry can change are tracked separately, so that only one meta
+ * object has to be built, at the end of the batch.
+ */
 class Batch {
   private index: number;
   private term: number;
@@ -92,7 +97,7 @@ class Batch {
   private membersIndex: number;
   private configuration: Configuration;
   private writesPausedBy: string | undefined;
-  /** Whether the journal keeps what updates replace; undefined until an update asks. */
+  /** Caches whether the gate `model-undo` is raised. Undefined until an update needs the answer. */
   private keepsReplaced: boolean | undefined;
   /** Fields of the meta that only a new timeline changes. */
   private base: ModelMeta;
@@ -183,7 +188,7 @@ class Batch {
         return this.beginTimeline(command);
       case 'cluster.succeed':
         for (const clusterId of command.clusterIds) this.store.putRecord('predecessor', clusterId, {});
-        // The list of controllers names the predecessors.
+        // The list of controllers that routers receive includes the predecessors, so its version must increase.
         this.membersIndex = this.index;
         return { type: 'succeeded', index: this.index };
       case 'model.restore': {
@@ -200,7 +205,7 @@ class Batch {
     const { index } = this;
     const known = this.store.outcomeOf(command.requestId);
     if (known !== undefined) return repeat(known, command, index);
-    // The refusal is not remembered, because the same request may succeed after the pause.
+    // This refusal is not recorded in the journal, because the same request may succeed after the pause.
     if (this.writesPausedBy !== undefined) {
       const message = `writes are paused by the operation ${this.writesPausedBy}`;
       return { type: 'refused', index, code: 'paused', message };
@@ -212,7 +217,7 @@ class Batch {
       return { type: 'refused', index, code, message };
     }
     const { type, entity, replaced } = result;
-    // A repeat would not change anything either, so the outcome is not remembered.
+    // The outcome is not recorded in the journal, because a retry would not change anything either.
     if (type === 'unchanged') return { type, index, entity };
     const change: ChangeRow = {
       index,
@@ -230,7 +235,10 @@ class Batch {
     return { type: 'changed', index, change, repeated: false };
   }
 
-  /** Older members would keep another journal. */
+  /**
+   * Whether the journal stores the values that an update replaced. This needs a gate, because members of older versions
+   * do not store them, and the journals would differ.
+   */
   private isReplacedKept(): boolean {
     const gate: FeatureGate = 'model-undo';
     this.keepsReplaced ??= this.store.record('gate', gate) !== undefined;
@@ -244,7 +252,7 @@ class Batch {
 
   private applyConfiguration(change: ConfChange): Outcome {
     const before = this.configuration;
-    // An impossible change has no effect, as in the core.
+    // An invalid change has no effect, as in the Raft core.
     const outcome = applyConfChange(before, change);
     const after = outcome.ok ? outcome.configuration : before;
     this.configuration = after;
@@ -281,7 +289,10 @@ class Batch {
     return { type: 'timeline', index: this.index, timeline };
   }
 
-  /** Prunes by entry and not by batch: members cut their batches differently, and must remember the same rows. */
+  /**
+   * Prunes the journal if it is due. This is decided after each entry, not after each batch, because batch boundaries
+   * differ between members, and all members must keep the same rows.
+   */
   private pruneJournal(): void {
     if (this.index - this.journalStart < journalIndexesMax + journalSlice) return;
     this.journalStart = this.index - journalIndexesMax;

@@ -1,13 +1,16 @@
 /**
  * The commands of the state machine, and their encoding in the log. A command holds everything needed to apply it: the
- * leader that proposes it adds the time, ids and names of people, so that every member reaches the same result at any time.
+ * leader that proposes it adds the time, ids and the operator's name, so that every member reaches the same result at
+ * any time.
  *
- * An entry's data is one MessagePack array: `[format, type, ...fields]`. `format` is the protocol version that introduced
- * the command, and the lowest that understands it. A command of a format above 1 is proposed only when a feature gate shows
- * that all members understand it (`gates.ts`); this holds for `gate.raise` itself, too. A member that reads an unknown
- * command must stop: if it skipped the command, its model would silently differ from the others' for ever.
+ * An entry's data is one MessagePack array: `[format, type, ...fields]`. `format` is the protocol version that
+ * introduced the command, and therefore the lowest version that understands it. A command of a format above 1 is
+ * proposed only when a feature gate shows that all members understand it (`gates.ts`). The same applies to `gate.raise`
+ * itself. A member that reads an unknown command must stop: if it skipped the command, its model would silently and
+ * permanently diverge from the other members' models.
  *
- * Behind the gate `json-commands`, the array of an entity command is JSON text, with the format of that gate.
+ * Once the gate `json-commands` is raised, the array of an entity command is encoded as JSON, and its `format` is at
+ * least the protocol version of that gate.
  */
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/errors.js';
@@ -21,17 +24,17 @@ import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import type { LostHistoryRecord } from './store.js';
 
-/** Stamp on each request that changes something. */
+/** Metadata that is attached to every write request. */
 export interface Stamp {
-  /** The client's request id, unique for ever. A retry uses the same. */
+  /** The client's request id, which is never reused for another request. A retry uses the same id. */
   readonly requestId: string;
   /** Milliseconds since 1970, by the leader's clock. */
   readonly at: number;
   /** The operator's or controller's name. */
   readonly by: string;
   /**
-   * The request id of the first change, if this is a later change of the same command. Needs the gate `lasting-journal`.
-   * Left out where the request id itself shows it (`commandIdOf`).
+   * If one operator command makes several changes, the later ones carry the request id of the first change here.
+   * Omitted if that id can be derived from `requestId` (see `commandIdOf`). Needs the gate `lasting-journal`.
    */
   readonly partOf?: string;
   /** For the data of a config: the hash of the schema against which the leader validated it. Needs the gate `typed-config`. */
@@ -40,9 +43,9 @@ export interface Stamp {
 
 /** The entity that an update or a deletion expects to find. */
 export interface Expectation {
-  /** Null: any version. */
+  /** The expected version, or null to accept any version. */
   readonly version: number | null;
-  /** Tells the entity from a later one with the same id and version. Needs the gate `lasting-journal`. */
+  /** Distinguishes the entity from a re-created one with the same id and version. Needs the gate `lasting-journal`. */
   readonly createdAt?: number;
 }
 
@@ -70,7 +73,7 @@ export interface DeleteCommand extends Stamp, Expectation {
 }
 
 /**
- * Creates an entity with its version and times from elsewhere. If an identical entity exists, nothing happens, so an
+ * Creates an entity with the given version and timestamps. If an identical entity exists, nothing happens, so an
  * interrupted import can be run again at any time.
  */
 export type ImportCommand = Stamp & {
@@ -88,7 +91,9 @@ export interface GateRaiseCommand {
   readonly at: number;
 }
 
-/** Writes the record of an operation, if it still has `revision` (0: there is none yet). */
+/**
+ * Writes the record of an operation if the stored record still has `revision`. Revision 0 means that no record exists.
+ */
 export interface OperationPutCommand {
   readonly type: 'operation.put';
   readonly revision: number;
@@ -111,7 +116,7 @@ export interface TimelineBeginCommand {
 export interface TimelineContinueCommand {
   readonly type: 'timeline.continue';
   readonly timeline: Timeline;
-  /** Null if an operator asked for the timeline. */
+  /** Why the timeline began automatically, or null if an operator requested it. */
   readonly lostHistory: LostHistoryRecord | null;
 }
 
@@ -164,7 +169,7 @@ export function isAboutConfigs(command: EntityCommand): boolean {
   return usesConfigs(kind, spec);
 }
 
-/** This member cannot apply a committed entry, and must stop before it. */
+/** Thrown when this member cannot apply a committed entry. The member must stop without applying it. */
 export class UnappliableEntry extends QuorateError {
   /** `newer`: a newer version wrote the entry, so upgrade this member. `undecodable`: the entry is damaged, or there is a bug. */
   readonly reason: 'newer' | 'undecodable';
@@ -187,8 +192,9 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 /**
- * JSON costs a member half the time to decode, and keeps a byte order mark that MessagePack drops from a long text. Optional
- * fields follow the others as one object, and exist only in this encoding.
+ * Encodes an entity command as JSON. JSON takes half as long to decode as MessagePack, and preserves a byte order mark,
+ * which MessagePack drops from long strings. Optional fields are appended as one object, and exist only in this
+ * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
   const { partOf, schemaSha256 } = command;
@@ -252,7 +258,10 @@ function layOut(command: Command): unknown[] {
 }
 
 const restoreFormat = featureGates['model-restore'].since;
-/** First bytes of every restore command, and of no other: an array of five elements, the format, and the type. */
+/**
+ * The MessagePack prefix that identifies a restore command: the header of a five-element array, the format, and the
+ * type.
+ */
 export const restoreMark: Uint8Array = Uint8Array.from([
   0x95,
   restoreFormat,
@@ -261,8 +270,8 @@ export const restoreMark: Uint8Array = Uint8Array.from([
 ]);
 
 /**
- * Decodes the command in an entry's data. The leader checked it with `prepare.ts` before proposing it, so its fields are
- * trusted here: every member runs this for every entry.
+ * Decodes the command in an entry's data. The fields are not validated again, because every member runs this for every
+ * entry, and the leader validated them before proposing the command (`prepare.ts`).
  * @param formatMax the highest format that this controller understands
  * @throws UnappliableEntry
  */
@@ -295,7 +304,7 @@ function decodeArray(data: Uint8Array): unknown[] {
 
 function takeUp(type: string, fields: unknown[]): Command | undefined {
   const [first, at, by, kind, id, ...rest] = fields;
-  // Decoded data gets its type only here; see above why it is trusted.
+  // The cast is unchecked. `decodeCommand` explains why the decoded fields are trusted.
   const as = <Kind extends Command>(command: unknown): Kind => command as Kind;
   switch (type) {
     case 'create':
@@ -353,7 +362,7 @@ export function decodeMembershipContext(
   data: Uint8Array | undefined,
   formatMax: number = supportedVersions.max,
 ): MembershipContext {
-  // The core proposes to leave a joint configuration by itself, without a context.
+  // The entry that leaves a joint configuration has no context if the Raft core proposed it automatically.
   if (data === undefined || data.length === 0) return { members: [] };
   const [format, members] = decodeArray(data);
   if (typeof format === 'number' && format > formatMax)

@@ -1,8 +1,9 @@
 /**
- * The rules for configs that depend on the rest of the model. Part of applying.
+ * The rules for configs that depend on the rest of the model. They are checked when a command is applied.
  *
- * The leader validates a config's data before it proposes the command, because members of different versions might judge a schema
- * differently. The command names the hash of that schema, and is refused here if the type has been replaced in between.
+ * The leader validates a config's data before it proposes the command, because members of different versions might
+ * interpret a schema differently. The command carries the hash of that schema, and is refused here if the config type
+ * has been replaced in the meantime.
  */
 import { createHash } from 'node:crypto';
 import { canonicalJson } from '../../messaging/entity-hash.js';
@@ -21,7 +22,10 @@ export function schemaSha256Of(type: Entity): string {
   return createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex');
 }
 
-/** @param entity as the command would leave it; everything that it refers to exists */
+/**
+ * Returns the config rule that the command would violate, if any.
+ * @param entity the entity as it would be after the command. All entities that it refers to exist.
+ */
 export function brokenConfigRule(
   store: Pick<EntityStore, 'get'>,
   entity: Entity,
@@ -35,7 +39,7 @@ export function brokenConfigRule(
   return { code: 'version-mismatch', message };
 }
 
-/** A router or service has at most one config of each type. */
+/** Checks the rule that a router or service has at most one config of each type. */
 export function repeatedType(
   store: Pick<EntityStore, 'get'>,
   holder: Pick<Entity, 'kind' | 'spec'>,

@@ -16,7 +16,7 @@ export type EntityChange =
       readonly ok: true;
       readonly type: 'created' | 'updated' | 'deleted' | 'unchanged';
       readonly entity: Entity;
-      /** Only for an update: see `ChangeRow`. */
+      /** The inverse patch, set only for an update. See `ChangeRow.replaced`. */
       readonly replaced?: EntityPatch;
     }
   | { readonly ok: false; readonly code: string; readonly message: string };
@@ -60,7 +60,10 @@ export function isRepeated({ type, entity, replaced }: ChangeRow, command: Entit
 
 export const changeTypeOf = { create: 'created', update: 'updated', delete: 'deleted', import: 'created' } as const;
 
-/** The keys that a patch names. The name is left out: the command line omits it once the entity has that name. */
+/**
+ * The tag and spec keys that a patch sets, as a comparable string. The entity's name is ignored, because the command
+ * line omits it from the patch once the entity has that name.
+ */
 function keysOf({ tags = {}, spec = {} }: EntityPatch): string {
   return JSON.stringify([Object.keys(tags).sort(byCodeUnit), Object.keys(spec).sort(byCodeUnit)]);
 }
@@ -85,7 +88,7 @@ function insert(store: EntityStore, entity: Entity, command: EntityCommand): Ent
   const missing = firstMissing(store, references);
   const broken =
     missing === undefined ? brokenConfigRule(store, entity, command) : referenceMissing(kind, name, missing);
-  // Nearly every entity is new, so its id and name are looked up only when the store refuses it.
+  // The id and name are nearly always unused, so insert first, and look for a conflict only after a failure.
   if (broken === undefined && store.insert(entity, references)) return { ok: true, type: 'created', entity };
   if (store.get(kind, id) !== undefined)
     return refuse('already-exists', `there is already a ${kind} with the id ${id}`);
@@ -113,7 +116,7 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
   const references = definition.references(spec);
   const missing = firstMissing(store, references);
   if (missing !== undefined) return referenceMissing(kind, name, missing);
-  // Leaders' clocks differ; an entity's own times never run backwards.
+  // The clocks of successive leaders may differ, but an entity's timestamps must never decrease.
   const updatedAt = Math.max(command.at, before.updatedAt);
   const entity: Entity = {
     kind,
@@ -131,7 +134,7 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
   return { ok: true, type: 'updated', entity, replaced: replacedBy(patch, before) };
 }
 
-/** The inverse patch: the earlier value of each field that `patch` names. */
+/** Returns the inverse patch, which holds the previous value of each field that `patch` sets. */
 function replacedBy(patch: EntityPatch, before: Entity): EntityPatch {
   return {
     ...(patch.name === undefined ? {} : { name: before.name }),
@@ -140,7 +143,7 @@ function replacedBy(patch: EntityPatch, before: Entity): EntityPatch {
   };
 }
 
-/** Null for a key that is missing. */
+/** Picks the keys of `named` from `values`. A missing key gets the value null. */
 function valuesOf<Value>(values: Readonly<Record<string, Value>>, named: object): Record<string, Value | null> {
   return Object.fromEntries(Object.keys(named).map((key) => [key, ownValue(values, key)]));
 }
@@ -176,7 +179,10 @@ function findForChange(
   return { ok: true, entity };
 }
 
-/** Every kind in a known format is known: this version would have refused the format otherwise. */
+/**
+ * Looks up a kind. An unknown kind violates an invariant: a command with a newer kind also has a newer format, which
+ * decoding would already have rejected.
+ */
 function definitionOf(kind: string): KindDefinition {
   const definition = findKind(kind);
   invariant(

@@ -1,6 +1,6 @@
 /**
- * Reads the past of entities from the journal: the values that a change replaced, and the changes made by one command. The
- * journal is bounded (`journalIndexesMax`), so the past of an entity may begin in the middle.
+ * Reads the history of entities from the journal: the values that a change replaced, and the changes made by one
+ * command. The journal is bounded (`journalIndexesMax`), so the oldest changes of an entity may be missing.
  */
 import type { Entity, EntityPatch } from '../../messaging/index.js';
 import type { ChangeRow } from './store.js';
@@ -13,8 +13,8 @@ export function contentOf({ name, tags, spec }: Entity): Content {
 }
 
 /**
- * The entity before the change; null if it did not exist. Undefined (unknown) for an update from before the feature
- * `model-undo`, unless `earlier` gives the entity's previous change.
+ * Returns the entity's content before the change, or null if the entity did not exist. For an update made before the
+ * gate `model-undo` was raised, the content is unknown (undefined) unless `earlier` is the entity's previous change.
  */
 export function contentBefore({ type, entity, replaced }: ChangeRow, earlier?: ChangeRow): Content | null | undefined {
   switch (type) {
@@ -40,7 +40,7 @@ export function patched(content: Content, patch: EntityPatch): Content {
   };
 }
 
-/** By key; null deletes. */
+/** Merges `patch` into a copy of `base`, key by key. A null value deletes the key. */
 export function merge<Value>(
   base: Readonly<Record<string, Value>>,
   patch: Readonly<Record<string, Value | null>>,
@@ -53,7 +53,7 @@ export function merge<Value>(
   return merged;
 }
 
-/** Null for a missing key, also for one such as `constructor`, which every object inherits. */
+/** Returns the value of an own property, or null. Inherited properties such as `constructor` count as missing. */
 export function ownValue<Value>(values: Readonly<Record<string, Value>>, key: string): Value | null {
   return Object.hasOwn(values, key) ? (values[key] ?? null) : null;
 }
@@ -61,9 +61,9 @@ export function ownValue<Value>(values: Readonly<Record<string, Value>>, key: st
 const numberedUuid = /^([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})-\d{1,9}$/;
 
 /**
- * The id of the command that made a change. A command that makes several changes sends them under `ID`, `ID-2`, `ID-3`, and so
- * on (`nthRequestId`). An id that an operator chose may end in a number of its own, so only a UUID counts as numbered without
- * `partOf`.
+ * Returns the id of the operator command that made a change. A command that makes several changes uses the request ids
+ * `ID`, `ID-2`, `ID-3`, and so on (`nthRequestId`). If `partOf` is absent, the suffix is stripped only from a UUID,
+ * because an id that an operator chose may itself end in a number.
  */
 export function commandIdOf({ requestId, partOf }: Pick<ChangeRow, 'requestId' | 'partOf'>): string {
   return partOf ?? numberedUuid.exec(requestId)?.[1] ?? requestId;

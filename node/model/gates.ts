@@ -1,10 +1,10 @@
 /**
- * Feature gates in the replicated state. A gate is raised once, when every member understands the feature behind it, and is
- * never lowered.
+ * Feature gates in the replicated state. A gate is raised once, when every member understands the feature behind it,
+ * and is never lowered.
  *
- * The state machine checks this itself, because only here do commands have an order; the leader's check is not enough. A
- * controller that joins at the same time cannot slip in: no gate is raised while an operation is under way, and a join reads
- * the gates again after its own record is committed.
+ * The leader's check of that condition is not enough. The state machine checks it again, because commands have a
+ * definite order only when they are applied. A concurrent join cannot bypass the check: no gate is raised while an
+ * operation is running, and a join reads the gates again after its own record is committed.
  */
 import { type FeatureGate, isFeatureGate, understandsGate } from '../../messaging/feature-gates.js';
 import type { VersionRange } from '../../messaging/protocol.js';
@@ -23,7 +23,7 @@ export interface RaisedGate extends GateRecord {
   readonly gate: string;
 }
 
-/** In the order of their names. */
+/** Returns the raised gates, sorted by name. */
 export function raisedGates(store: Records): readonly RaisedGate[] {
   return store.records('gate').map(({ key, value }) => ({ gate: key, ...value }));
 }
@@ -32,7 +32,10 @@ export function isGateRaised(store: Pick<ModelStore, 'record'>, gate: FeatureGat
   return store.record('gate', gate) !== undefined;
 }
 
-/** Tells whether a gate is raised without reading the store each time. Only a restore lowers a gate, and it begins a new timeline. */
+/**
+ * Caches which gates are raised, to avoid reading the store each time. A cached result is valid for one timeline,
+ * because only a restore can lower a gate, and a restore begins a new timeline.
+ */
 export class GateCache {
   readonly #store: Pick<ModelStore, 'meta' | 'record'>;
   /** The id of the timeline in which each gate was found raised. */
@@ -56,13 +59,19 @@ export function gatesBeyond(raised: readonly RaisedGate[], protocol: VersionRang
   return raised.filter(({ version }) => version > protocol.max);
 }
 
-/** Entries that need these gates may arrive at any time, so a controller that does not understand them stops now. */
+/**
+ * Throws if a raised gate is newer than this controller's protocol version. The controller must stop now, because
+ * entries that need the gate may arrive at any time.
+ */
 export function refuseGatesBeyond(store: Records, protocol: VersionRange): void {
   const [first] = gatesBeyond(raisedGates(store), protocol);
   if (first !== undefined) throw gateNotUnderstood(first.gate, first.version, protocol);
 }
 
-/** @throws UnappliableEntry where this controller itself does not know the gate. */
+/**
+ * Applies `gate.raise`. Refuses the command if a member does not support the gate, or if an operation is running.
+ * @throws UnappliableEntry if this controller does not know the gate
+ */
 export function raiseGate(
   store: ModelStore,
   command: GateRaiseCommand,

@@ -1,11 +1,11 @@
 /**
- * One hash of everything that members must agree on, to compare members at the same position: the meta, the entities, the
- * records and the journal. Each value is hashed as JSON with sorted keys, preceded by its place, in the order of kinds and
- * ids. So the hash depends on the stored values, and not on how or in which order they were written. The function reads page
- * by page and holds one page at a time.
+ * Computes one hash of everything that members must agree on: the meta, the entities, the records and the journal. It
+ * is used to compare members at the same position. Each value is hashed as JSON with sorted keys, prefixed with its
+ * location in the model, in the order of kinds and ids. The hash therefore depends only on the stored values, not on
+ * how or in which order they were written. Only one page of values is held in memory at a time.
  *
- * The store must not change during the calculation: a running member calls it between two batches, or on a second connection
- * that reads inside one transaction.
+ * The store must not change during the calculation, so a running member hashes either between two batches, or in a read
+ * transaction on a second connection.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { canonicalJson, EntityHash } from '../../messaging/entity-hash.js';

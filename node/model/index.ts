@@ -1,12 +1,13 @@
 /**
- * The model and its state machine: kinds of entities, the commands that change them, and the changes that a command makes.
- * Members that have applied the same entries hold the same model and gave the same outcomes. To guarantee that, this part
- * needs only a `ModelStore`, and uses no clock, no network and no random numbers. It never waits.
+ * The model and its state machine: kinds of entities, the commands that change them, and the changes that a command
+ * makes. Members that have applied the same entries have the same model and have produced the same outcomes. To
+ * guarantee that, this code depends only on a `ModelStore`, and uses no clock, network or random numbers. All of it is
+ * synchronous.
  *
- * - `prepare…` (leader): request → command, or a refusal that names the field.
+ * - `prepare…` (on the leader): request → command, or a refusal that names the invalid field.
  * - `encodeCommand` / `decodeCommand`: command ↔ data of a log entry.
  * - `applyBatch`: committed entries → outcomes, in one transaction with the position.
- * - `beginTimeline`: the one place where a history begins.
+ * - `beginTimeline`: the only function that begins a timeline.
  */
 
 export * from '../../messaging/kinds/index.js';

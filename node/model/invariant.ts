@@ -1,5 +1,6 @@
 /**
- * Asserts an invariant of the state machine. If one is broken, the models of the members may differ, so this member must stop.
+ * Thrown when an invariant of the state machine is violated. The members' models may have diverged, so this member must
+ * stop.
  */
 export class ModelInvariantViolation extends Error {
   override readonly name = 'ModelInvariantViolation';

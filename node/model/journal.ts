@@ -1,7 +1,8 @@
 /**
- * The extent of the journal, and the positions of its rows. The journal survives a new timeline if the entities do, so its
- * rows may belong to several timelines. Rows are ordered by their *row index*. In the present timeline that is the index of
- * the log entry. A migration numbers entries anew, and therefore moves the earlier rows to row indexes of 0 and less.
+ * Defines which entries the journal covers, and maps its rows to positions. The journal survives a new timeline if the
+ * entities do, so its rows may belong to several timelines. Rows are ordered by their *row index*. In the current
+ * timeline, that is the index of the log entry. A migration restarts the numbering of entries, and therefore moves the
+ * earlier rows to row indexes of 0 and below.
  */
 import type { Position } from '../../messaging/position.js';
 import type { EarlierJournal, JournalSpan, ModelMeta } from './store.js';
@@ -10,26 +11,27 @@ import type { EarlierJournal, JournalSpan, ModelMeta } from './store.js';
 export const journalIndexesMax = 100_000;
 /** The journal is pruned in slices of this many entries, to spread the cost. */
 export const journalSlice = 1_000;
-/** Earlier timelines whose changes can still be read. */
+/** Maximum number of earlier timelines whose changes can still be read. */
 export const earlierTimelinesMax = 32;
 
-/** The timelines that the journal holds, the present one first. */
+/** Returns one span of rows for each timeline in the journal, starting with the current timeline. */
 export function spansOf({ position, journalStart, earlier }: ModelMeta): readonly [JournalSpan, ...JournalSpan[]] {
   const { timeline, indexType, index } = position;
   const present = { timeline, indexType, after: journalStart, through: index, offset: 0 };
-  // The first pruning in the present timeline deletes all earlier rows.
+  // `journalStart` moves at the first pruning in the current timeline, which deletes all rows of earlier timelines.
   return earlier?.journalStart === journalStart ? [present, ...earlier.spans] : [present];
 }
 
 /** The position at which the change in this row was made. */
 export function positionOfRow(meta: ModelMeta, row: number): Position {
   const span = spansOf(meta).find(({ after, through }) => row > after && row <= through);
-  // Earlier versions kept some rows only for their request ids. These changes belong to the model that the journal begins with.
+  // Earlier versions kept some rows outside all spans, only for their request ids. Such changes are already part of the
+  // model at the beginning of the journal.
   if (span === undefined) return journalBeginning(meta);
   return { timeline: span.timeline, indexType: span.indexType, index: row + span.offset };
 }
 
-/** Changes up to this position are not kept. */
+/** Returns the position after which the journal begins. Changes up to that position are not kept. */
 export function journalBeginning(meta: ModelMeta): Position {
   const [present, ...earlier] = spansOf(meta);
   const { timeline, indexType, after, offset } = earlier.at(-1) ?? present;

@@ -1,9 +1,12 @@
-/** The records of operations: written by compare-and-set, with one operation running at a time and a bounded number kept. */
+/**
+ * Stores the records of operations. Records are written by compare-and-set, only one operation may run at a time, and
+ * the number of records is bounded.
+ */
 import type { Operation } from '../../messaging/index.js';
 import type { OperationPutCommand } from './commands.js';
 import { byCodeUnit, type ModelStore } from './store.js';
 
-/** Finished operations beyond this many are forgotten, the oldest first. */
+/** Maximum number of operation records. Above it, the oldest finished operations are deleted. */
 export const operationsKeptMax = 200;
 
 export type OperationPut =
@@ -15,8 +18,9 @@ export function isUnderWay(operation: Operation): boolean {
 }
 
 /**
- * Writes the record of an operation. The revision keeps a runner that lost leadership from overwriting its successor's
- * record. Only here do commands have an order, so the rule of one operation at a time is enforced here.
+ * Writes the record of an operation. The revision check prevents a former leader from overwriting the new leader's
+ * record. The rule that only one operation runs at a time is enforced here, because commands have a definite order only
+ * when they are applied.
  */
 export function putOperation(store: ModelStore, command: OperationPutCommand): OperationPut {
   const { operation, revision } = command;
@@ -29,7 +33,7 @@ export function putOperation(store: ModelStore, command: OperationPutCommand): O
       message: `the record of the operation ${operation.id} has revision ${storedRevision}, not ${revision}`,
     };
   }
-  // The operation begins, or continues after it had ended.
+  // If this write starts the operation, or resumes it after it has ended, no other operation may be running.
   if (isUnderWay(operation) && (stored === undefined || !isUnderWay(stored.operation))) {
     const running = store.records('operation').find(({ value }) => isUnderWay(value.operation));
     if (running !== undefined) {

@@ -1,6 +1,6 @@
 /**
- * The entities as they would be after some commands, beside a store that stays as it is. So the state machine itself can judge
- * commands before anybody proposes them.
+ * An entity store that keeps its writes in memory, on top of a base store that it never changes. It allows a dry run of
+ * commands through the real state machine before they are proposed.
  */
 import type { Entity } from '../../messaging/index.js';
 import type { EntityReference, EntityStore } from './store.js';
@@ -9,10 +9,10 @@ type Base = Omit<EntityStore, 'insert' | 'replace' | 'delete'>;
 
 export class OverlayStore implements EntityStore {
   readonly #base: Base;
-  /** Undefined for an entity that was deleted. */
+  /** The entities that were written to the overlay. The value is undefined for a deleted entity. */
   readonly #tried = new Map<string, Entity | undefined>();
   readonly #idByName = new Map<string, string>();
-  /** References of tried entities that have any, by entity. */
+  /** The outgoing references of entities in the overlay, by entity. Entities without references are omitted. */
   readonly #references = new Map<string, { readonly from: EntityReference; readonly to: ReadonlySet<string> }>();
 
   constructor(base: Base) {
@@ -68,5 +68,5 @@ export class OverlayStore implements EntityStore {
   }
 }
 
-/** Kinds have no `/`. */
+/** The key is unambiguous, because a kind never contains `/`. */
 const keyOf = (kind: string, idOrName: string): string => `${kind}/${idOrName}`;

@@ -9,8 +9,8 @@ import { checkId, checkImportedVersion, checkName, checkTags, defaultId } from '
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
 
 /**
- * Without an id the request's own becomes the entity's: then even a retry that comes after the journal has forgotten the
- * request cannot create a second entity.
+ * Builds a create command. An entity without an explicit or default id gets the request id as its id. A retry then
+ * cannot create a second entity, even after the request has been pruned from the journal.
  * @throws QuorateError `unknown-kind` | `invalid-entity`
  */
 export function prepareCreate(draft: ApiParsedParams<'model.create'>, stamp: Stamp): CreateCommand {

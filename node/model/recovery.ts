@@ -1,6 +1,6 @@
 /**
- * Changes the model when one member recovers the cluster after a permanent loss of the quorum. Entities and the journal
- * stay as they are; a new timeline begins; all other members are removed; and the old leader's running operation ends as
+ * Changes the model when one member recovers the cluster after a permanent loss of quorum. The entities and the journal
+ * are kept, a new timeline begins, and all other members are removed. An operation that was running is marked as
  * failed.
  */
 import type { Operation, Position, Timeline } from '../../messaging/index.js';
@@ -12,19 +12,19 @@ import { byCodeUnit, type ModelMeta, type ModelStore } from './store.js';
 import { continueTimeline } from './timeline.js';
 
 export interface ModelRecovery {
-  /** The only voter. */
+  /** The recovering member, which becomes the only voter. */
   readonly nodeId: NodeId;
-  /** The generation of its directory, if its id was readmitted. */
+  /** The generation of that member's directory, if its id was joined again after a removal. */
   readonly generation?: number | undefined;
   readonly timeline: Timeline;
-  /** The new log begins here, after every entry of the old one. */
+  /** The index at which the new log begins. It is higher than every index of the old log. */
   readonly index: number;
   readonly term: number;
-  /** Other former members, including those that this model does not know. */
+  /** Other former members to mark as removed, including any that this model does not list. */
   readonly leftBehind: readonly NodeId[];
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** Record of how the new history began; absent in the simulator, where no operator asks. */
+  /** Builds the operation record that documents the recovery. Absent in the simulator, which has no operator. */
   readonly record?: (begun: { readonly position: Position }) => Operation;
 }
 
@@ -61,7 +61,7 @@ export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelM
   });
 }
 
-/** No other operation is under way at this point, so the record is accepted. */
+/** Stores the record of the recovery. This cannot be refused, because no other operation is running at this point. */
 function putFirst(store: ModelStore, operation: Operation): void {
   const put = putOperation(store, { type: 'operation.put', revision: 0, operation });
   invariant(put.ok, 'the record of a recovery is the only one of its id');

@@ -1,10 +1,10 @@
 /**
- * The state machine's side of a restore into a running cluster. One committed entry replaces the present entities with those
- * of a file. Data of the cluster itself stays: the members, the records of operations (including that of the restore), and
- * the cluster's id. A new timeline and a new journal begin at the entry. Changes of the old timeline can no longer be read,
- * and its request ids are forgotten, so a retry after a restore is judged anew against the restored model.
+ * The state machine's side of a restore into a running cluster. One committed entry replaces the current entities with
+ * those of a file. The cluster's own data is kept: the members, the records of operations (including that of the
+ * restore), and the cluster id. A new timeline and a new journal begin at the entry. Changes and request ids of the old
+ * timeline are discarded, so a retry after a restore is evaluated as a new request against the restored model.
  *
- * This file only judges, and is pure. Storage holds the data and exchanges it apart from the batches
+ * This file contains only the decisions, as pure functions. The storage layer replaces the data, outside of any batch
  * (`node/member/restore-switch.ts`).
  */
 import type { Operation } from '../../messaging/index.js';
@@ -20,8 +20,9 @@ export const switchStep = 'switch';
 export const resumeStep = 'resume-writes';
 
 /**
- * Whether this operation pauses changes of entities: from the record in which the pause begins to the record in which the
- * pause or the operation ends. The record is replicated, so a new leader always knows of the pause.
+ * Whether this operation currently pauses writes to entities. The pause begins with the step `pause-writes`, and lasts
+ * until the step `resume-writes` starts or the operation ends. The operation's record is replicated, so a new leader
+ * always knows about the pause.
  */
 export function pausesWrites(operation: Operation): boolean {
   if (!isUnderWay(operation)) return false;
@@ -29,14 +30,14 @@ export function pausesWrites(operation: Operation): boolean {
   return stateOf(pauseStep) !== 'pending' && stateOf(resumeStep) === 'pending';
 }
 
-/** The restore that this entry asks for; undefined for every other entry. */
+/** Returns the restore command in this entry, or undefined if it is any other entry. */
 export function restoreIn(entry: Entry): RestoreCommand | undefined {
   if (entry.type !== 'normal' || !startsWith(entry.data, restoreMark)) return undefined;
   const command = decodeCommand(entry.data);
   return command.type === 'model.restore' ? command : undefined;
 }
 
-/** Every entry passes through here, so only the first bytes are compared. */
+/** Compares only the first bytes. This runs for every entry, so it avoids decoding the command. */
 function startsWith(data: Uint8Array, mark: Uint8Array): boolean {
   for (let at = 0; at < mark.length; at += 1) if (data[at] !== mark[at]) return false;
   return true;
@@ -47,8 +48,9 @@ export type RestoreVerdict =
   | { readonly ok: false; readonly code: string; readonly message: string };
 
 /**
- * Whether a restore may happen at the present position: once, and only while its operation is at that step. If a leader dies
- * after proposing a restore, the entry may be committed after the operation was given up; every member then refuses it.
+ * Decides whether a restore entry may be applied at the current position. A restore happens only once, and only while
+ * its operation is running the step `switch`. If a leader dies after proposing a restore, the entry may be committed
+ * after the operation was abandoned. Every member then refuses it.
  */
 export function judgeRestore(
   store: Pick<ModelStore, 'record'>,
@@ -74,7 +76,7 @@ export function judgeRestore(
   return { ok: true };
 }
 
-/** The model's meta after the entry is applied. `meta` is the one before. */
+/** Returns the model's meta after the restore entry is applied, given the `meta` before it. */
 export function metaAfterRestore(meta: ModelMeta, entry: Entry, command: RestoreCommand): ModelMeta {
   const begun = beginTimeline(meta, {
     clusterId: meta.clusterId,

@@ -1,12 +1,13 @@
 /**
- * The storage that the state machine needs. The consumer defines it here; `node/storage` implements it on SQLite and
- * the tests keep one in memory, and both pass the same contract tests.
+ * The storage interface that the state machine needs. `node/storage` implements it on SQLite, and the tests implement
+ * it in memory. Both implementations pass the same contract tests.
  *
- * Everything is synchronous. All entries of one batch are applied in one `transaction`: after a crash either all their
- * changes are there, with the position after them, or none. Neither side changes a value after it was passed, so an
- * implementation in memory need not copy.
+ * Everything is synchronous. All entries of one batch are applied in one `transaction`, so after a crash the store has
+ * either all of their changes and the new position, or none of them. Neither the caller nor the store mutates a value
+ * after passing it, so an in-memory implementation does not need to copy values.
  *
- * Ids, kinds and keys are ASCII, so that ordering by code unit (JavaScript) and by byte (SQLite `BINARY`) is the same order.
+ * Ids, kinds and keys are ASCII, so that ordering by code unit (JavaScript) and by byte (SQLite `BINARY`) is the same
+ * order.
  */
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
@@ -15,20 +16,23 @@ import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
 export interface ModelMeta {
-  /** Made when the cluster was first initialised; never changes. */
+  /** Generated when the cluster is first initialised. It never changes. */
   readonly clusterId: string;
   /**
-   * The timeline that began the log from which this model is applied: at bootstrap, at recovery, or when a cluster was begun
-   * from a file. A restore into a running cluster begins a new timeline in the same log, and leaves this one as it is.
+   * The timeline in which this model's log began: at bootstrap, at a recovery, or when a cluster was started from a
+   * file. A restore into a running cluster begins a new timeline in the same log, and does not change this field.
    * Members with different log timelines cannot share entries.
    */
   readonly logTimeline: Timeline;
-  /** The last entry that is applied. */
+  /** The position of the last applied entry. */
   readonly position: Position;
-  /** Term of that entry. With the index type `legacy`: the last term of an earlier cluster, or 0. */
+  /** Term of the last applied entry. With the index type `legacy`, it is the last term of an earlier cluster, or 0. */
   readonly term: number;
   readonly configuration: Configuration;
-  /** Index of the last entry that changed the members or their records: the version of the routers' list of controllers. */
+  /**
+   * Index of the last entry that changed the members or their records. It serves as the version of the list of
+   * controllers that routers receive.
+   */
   readonly membersIndex: number;
   /** Index of the last change of an entity in this timeline; 0 where there is none yet. */
   readonly lastChangeIndex: number;
@@ -38,7 +42,10 @@ export interface ModelMeta {
   readonly earlier?: EarlierJournal;
   /** Present if this timeline began because the cluster had lost part of its history. */
   readonly lostHistory?: LostHistoryRecord;
-  /** The highest legacy index before this timeline, so that later ones continue above it; absent if there was none. */
+  /**
+   * The highest legacy index used before this timeline, so that later legacy indexes can continue above it. Absent if
+   * none was used.
+   */
   readonly legacyIndexMax?: number;
   /** Id of the operation (a restore, a migration) during which changes of entities are refused with `paused`. */
   readonly writesPausedBy?: string;
@@ -56,9 +63,11 @@ export interface JournalSpan {
 }
 
 export interface EarlierJournal {
-  /** The earlier rows exist as long as the meta has this `journalStart`. */
+  /**
+   * The value of `ModelMeta.journalStart` when the rows were inherited. Once that changes, the rows have been pruned.
+   */
   readonly journalStart: number;
-  /** The newest first. */
+  /** The inherited timelines, newest first. */
   readonly spans: readonly JournalSpan[];
 }
 
@@ -82,12 +91,15 @@ export interface ChangeRow {
   readonly previousIndex: number;
   /** The entity after the change; for a deletion, the deleted entity. */
   readonly entity: Entity;
-  /** Operator and time of the request, in milliseconds since 1970 by the clock of the leader that took it. */
+  /**
+   * The operator who made the request, and its time in milliseconds since 1970 by the clock of the leader that received
+   * it.
+   */
   readonly by: string;
   readonly at: number;
   /**
-   * For an update: the inverse patch, which holds the earlier values of the fields that the update named. Absent from
-   * updates made before the feature `model-undo`.
+   * For an update, the inverse patch, which holds the previous values of the fields that the update set. Absent for
+   * updates made before the gate `model-undo` was raised.
    */
   readonly replaced?: EntityPatch;
 }
@@ -103,7 +115,7 @@ export interface RefusalRow {
 
 export type JournalRow = ChangeRow | RefusalRow;
 
-/** `revision` counts the writes of the record, from 1: the runner of an operation writes by compare-and-set. */
+/** A stored operation. `revision` counts the writes of the record, starting at 1, and is used for compare-and-set. */
 export interface OperationRecord {
   readonly revision: number;
   readonly operation: Operation;
@@ -111,18 +123,18 @@ export interface OperationRecord {
 
 /** A feature gate that is raised: see `gates.ts`. */
 export interface GateRecord {
-  /** The protocol version that brought the feature. */
+  /** The protocol version that introduced the feature. */
   readonly version: number;
-  /** The entry that raised it, and when, by the clock of the leader of that time. */
+  /** The index of the entry that raised the gate, and the time by the clock of the leader that proposed it. */
   readonly index: number;
   readonly at: number;
 }
 
-/** See `transition.ts`. */
+/** Lets routers move from one timeline to the next without fetching the whole model. See `transition.ts`. */
 export interface TransitionRecord {
   /** The last change of the earlier timeline. */
   readonly from: Position;
-  /** The beginning of the later one. */
+  /** The beginning of the later timeline. */
   readonly to: Position;
   readonly changes: readonly EntityDifference[];
 }
@@ -135,23 +147,26 @@ export interface RecordTypes {
   readonly operation: OperationRecord;
   /** Keyed by the gate's name. */
   readonly gate: GateRecord;
-  /** Keyed by the id of an earlier cluster whose routers an operator has told to follow this one. */
+  /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */
   readonly predecessor: Record<string, never>;
   readonly transition: TransitionRecord;
 }
 export type RecordBucket = keyof RecordTypes;
-/** The buckets that the hash of a model covers. Members of different versions must hash alike, so the list never grows. */
+/**
+ * The buckets that the model hash covers. The list must never grow, because members of different versions must compute
+ * the same hash.
+ */
 export const recordBuckets = ['member', 'operation', 'gate'] as const satisfies readonly RecordBucket[];
 
 export interface ListOptions {
-  /** Ids greater than this one; absent: from the first. */
+  /** Returns only ids greater than this one. By default, the list starts at the first id. */
   readonly after?: string;
-  /** Ids up to and including this one; absent: to the last. */
+  /** Returns only ids up to and including this one. By default, there is no upper bound. */
   readonly through?: string;
   readonly limit: number;
   /** Stops reading once the entities read have this many bytes. */
   readonly bytesMax?: number;
-  /** Only entities whose id or name holds this text; letters A-Z and a-z count as equal. */
+  /** Returns only entities whose id or name contains this text, ignoring ASCII case. */
   readonly filter?: string;
 }
 
@@ -160,13 +175,13 @@ export interface ChangeSearch {
   readonly before: number;
   readonly after: number;
   readonly limit: number;
-  /** Only changes whose entity holds this text in its JSON. */
+  /** Only changes whose entity contains this text in its JSON. */
   readonly entityText?: string;
   /** Only changes whose request id begins with this text. */
   readonly requestText?: string;
 }
 
-/** The part that commands about entities need. */
+/** The part of the store that entity commands need. */
 export interface EntityStore {
   get(kind: string, id: string): Entity | undefined;
   /** Id of the entity with this name; names are unique in their kind. */
@@ -182,25 +197,25 @@ export interface EntityStore {
 }
 
 export interface ModelStore extends EntityStore {
-  /** Undefined on a blank controller. */
+  /** Returns the model's meta, or undefined on a blank controller. */
   meta(): ModelMeta | undefined;
   putMeta(meta: ModelMeta): void;
 
-  /** In the order of their ids. */
+  /** Lists entities of one kind, sorted by id. */
   list(kind: string, options: ListOptions): readonly Entity[];
   /**
-   * The id of the entity that is `count` places after `after`, which bounds the work of searching the ids between. Undefined
-   * if there are fewer.
+   * Returns the id that is `count` places after `after`, or undefined if fewer ids follow. Callers use it as an upper
+   * bound, to limit the number of rows that one search scans.
    */
   idFurther(kind: string, after: string, count: number): string | undefined;
-  /** Only kinds of which there is at least one. */
+  /** Returns the number of entities of each kind. Kinds without entities are omitted. */
   countsByKind(): Readonly<Record<string, number>>;
 
   appendJournal(row: JournalRow): void;
   outcomeOf(requestId: string): JournalRow | undefined;
   /** Changes (not refusals) with an index greater than this one, oldest first; `bytesMax` as in {@link ListOptions}. */
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ChangeRow[];
-  /** Newest first. */
+  /** Returns the changes that match the search, newest first. */
   changesBefore(search: ChangeSearch): readonly ChangeRow[];
   /** All rows with an index greater than this one, oldest first. */
   journalAfter(index: number, limit: number): readonly JournalRow[];
@@ -210,24 +225,27 @@ export interface ModelStore extends EntityStore {
   record<Bucket extends RecordBucket>(bucket: Bucket, key: string): RecordTypes[Bucket] | undefined;
   putRecord<Bucket extends RecordBucket>(bucket: Bucket, key: string, value: RecordTypes[Bucket]): void;
   deleteRecord(bucket: RecordBucket, key: string): void;
-  /** In the order of their keys. The number of records in a bucket is bounded by those who write them. */
+  /**
+   * Returns all records of a bucket, sorted by key. The writers of each bucket are responsible for bounding its size.
+   */
   records<Bucket extends RecordBucket>(
     bucket: Bucket,
   ): readonly { readonly key: string; readonly value: RecordTypes[Bucket] }[];
 
   /**
-   * Keeps everything that `work` writes, or nothing if it throws. A store that gathers transactions may then lose the earlier
-   * ones since its last commit too, and its position falls back with them. Not nested.
+   * Runs `work` atomically: if it throws, none of its writes are kept. A store that combines several transactions into
+   * one commit may then also lose the earlier uncommitted ones, and its position is rolled back accordingly.
+   * Transactions must not be nested.
    */
   transaction<Result>(work: () => Result): Result;
 }
 
-/** Lower case for A-Z only, like SQLite's `lower`, which `filter` uses. */
+/** Converts only A-Z to lower case, like SQLite's `lower`, which implements `ListOptions.filter`. */
 export function asciiLowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-/** The order of ids, kinds and keys. */
+/** The comparator for sorting ids, kinds and keys. */
 export function byCodeUnit(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;

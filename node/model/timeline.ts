@@ -1,6 +1,6 @@
 /**
- * Begins timelines in a model. All code that begins one must do so here, and once: otherwise two histories would use the
- * same indexes, and routers would ignore new changes as old ones.
+ * Begins timelines in a model. All code that starts a new history must use these functions, and begin its timeline only
+ * once. Otherwise two histories would use the same indexes, and routers would ignore new changes as already seen.
  */
 import type { IndexType, Timeline } from '../../messaging/index.js';
 import type { Configuration } from '../raft/index.js';
@@ -11,7 +11,7 @@ import type { ModelMeta } from './store.js';
 export interface TimelineBeginning {
   readonly clusterId: string;
   readonly timeline: Timeline;
-  /** The timeline that the log began with, if the log goes on. Absent: a new log begins with this timeline. */
+  /** The timeline in which the log began, if the log continues. Absent if a new log begins with this timeline. */
   readonly logTimeline?: Timeline;
   readonly indexType: IndexType;
   /** The new timeline begins after this index. */
@@ -21,8 +21,9 @@ export interface TimelineBeginning {
 }
 
 /**
- * Meta of a model whose history begins now. `previous` is its meta before that (restore, recovery, migration), or undefined
- * for the first timeline of a cluster. The caller must drop the earlier journal; {@link continueTimeline} keeps it.
+ * Returns the meta of a model at the beginning of a new timeline. `previous` is its meta before a restore, recovery or
+ * migration, or undefined for the first timeline of a cluster. The caller must delete the earlier journal. To keep it,
+ * use {@link continueTimeline}.
  */
 export function beginTimeline(previous: ModelMeta | undefined, beginning: TimelineBeginning): ModelMeta {
   const { clusterId, timeline, logTimeline = timeline, indexType, index, term, configuration } = beginning;
@@ -45,9 +46,9 @@ export function beginTimeline(previous: ModelMeta | undefined, beginning: Timeli
 }
 
 /**
- * Meta of a model that keeps its entities on a new timeline, and therefore its journal too. The caller prunes the journal
- * up to `expiredRows`.
- * @param shift the number that the caller subtracts from the index of every row, if indexes begin anew
+ * Like {@link beginTimeline}, for a model that keeps its entities, and therefore its journal too. The caller prunes the
+ * journal up to `expiredRows`.
+ * @param shift the number that the caller subtracts from the index of every row, if the numbering restarts
  */
 export function continueTimeline(previous: ModelMeta, beginning: TimelineBeginning, shift = 0): ModelMeta {
   const begun = beginTimeline(previous, beginning);

@@ -1,10 +1,11 @@
 /**
- * The way from the end of one timeline to the beginning of the next, for routers that hold the model at exactly that end. A
- * migration records it without changes, a restore with the entities that differ. Nothing else does: after a recovery or a lost
- * history, a position of the old timeline does not tell what a router holds.
+ * A transition record lets a router move from the end of one timeline to the beginning of the next without fetching the
+ * whole model, provided that the router is exactly at that end. A migration writes a record without changes, and a
+ * restore writes one with the entities that differ. No record is written after a recovery or a lost history, because a
+ * position in the old timeline then does not identify a router's contents.
  *
- * Each member derives the record from its own model. It is not part of the model's hash, so members of earlier versions, which
- * keep none and send the whole model, need no feature gate.
+ * Each member derives the record from its own model, and the record is not part of the model's hash. It therefore needs
+ * no feature gate: members of earlier versions keep no record, and send the whole model.
  */
 import { comparable, type Position } from '../../messaging/position.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
@@ -12,11 +13,17 @@ import type { ModelMeta, ModelStore, TransitionRecord } from './store.js';
 
 /** The only key of the bucket `transition`. */
 export const transitionKey = 'last';
-/** A difference is sent in one message. Beyond these bounds none is kept, and routers fetch the whole model. */
+/**
+ * Limits for the difference, which is sent in one message. Above them, no record is kept, and routers fetch the whole
+ * model.
+ */
 export const differenceEntitiesMax = 1_000;
 export const differenceBytesMax = 256 * 1024;
 
-/** The position that routers know: that of the newest change of an entity, or the beginning of the journal before any change. */
+/**
+ * Returns the model's position as routers see it: that of the last change of an entity or, if the timeline has no
+ * change yet, the beginning of the journal.
+ */
 export function lastChangeOf({ position, lastChangeIndex, journalStart }: ModelMeta): Position {
   return { ...position, index: lastChangeIndex === 0 ? journalStart : lastChangeIndex };
 }
@@ -30,7 +37,7 @@ export function transitionBetween(
   return { from: lastChangeOf(before), to: after.position, changes };
 }
 
-/** The transition that began the present timeline. The record stays when a later timeline begins, and is then ignored. */
+/** Returns the transition that began the current timeline. A record left over from an earlier timeline is ignored. */
 export function presentTransition(store: Pick<ModelStore, 'meta' | 'record'>): TransitionRecord | undefined {
   const [meta, transition] = [store.meta(), store.record('transition', transitionKey)];
   return meta !== undefined && transition !== undefined && comparable(transition.to, meta.position)

@@ -1,6 +1,6 @@
 /**
- * The inverse of changes. An undo is made of the same commands as every other change, so the state machine judges it as it
- * judges those, and an undo can be undone.
+ * Computes the commands that undo changes. An undo consists of ordinary entity commands, so the state machine validates
+ * it like any other write, and an undo can itself be undone.
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
@@ -9,8 +9,8 @@ import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched
 import type { ChangeRow } from './store.js';
 
 /**
- * The net effect of one command on one entity. Several changes of the same entity count as one, unless somebody else changed it
- * in between: an undo must not discard that change, so only the changes after it count.
+ * The net effect of one command on one entity. Several changes of the same entity are combined. If another writer
+ * changed the entity in between, only the changes after that write are included, because an undo must not discard it.
  */
 export interface NetChange {
   readonly kind: string;
@@ -23,9 +23,10 @@ export interface NetChange {
 }
 
 /**
- * In the order in which they are to be undone: the last change comes first, because entities refer to earlier ones.
+ * Returns the net changes of one command in the order in which to undo them. The last change comes first, because its
+ * entity may refer to entities that were created before it.
  * @param rows the changes of one command, newest first
- * @param earlier the change before the oldest of them, if that is of the same entity
+ * @param earlier the change before the oldest of `rows`. It is used only if it changed the same entity.
  */
 export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): readonly NetChange[] {
   const byEntity = Map.groupBy(rows, ({ entity }) => `${entity.kind}/${entity.id}`);
@@ -39,7 +40,7 @@ export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): rea
   });
 }
 
-/** Whether `row` found the entity as `earlier` had left it. */
+/** Whether the entity was unchanged between the change `earlier` and the change `row`. */
 function continues(row: ChangeRow, earlier: ChangeRow | undefined): boolean {
   if (earlier === undefined) return false;
   const found = contentBefore(row, earlier);
@@ -47,8 +48,8 @@ function continues(row: ChangeRow, earlier: ChangeRow | undefined): boolean {
 }
 
 /**
- * The command that takes the change back; null if everything is as it was before. If the entity was changed since, only the
- * fields that this change named are put back.
+ * Returns the command that undoes the change, or null if there is nothing to undo. If the entity has been changed
+ * since, only the fields that this change modified are restored.
  */
 export function inverseOf(net: NetChange, now: Entity | undefined, stamp: Stamp): EntityCommand | null {
   const { kind, id, before, after, last } = net;
@@ -56,7 +57,7 @@ export function inverseOf(net: NetChange, now: Entity | undefined, stamp: Stamp)
   if (before === null) return now === undefined ? null : { type: 'delete', ...stamp, kind, id, ...expecting(now) };
   if (now === undefined) {
     const { version, createdAt, updatedAt } = last.entity;
-    // The version goes on, so that nobody who knows an earlier one overwrites the entity by mistake.
+    // Continue the version numbering, so that a client with an outdated version cannot overwrite the entity by mistake.
     const entity = { kind, id, ...before, version: version + 1, createdAt, updatedAt: Math.max(stamp.at, updatedAt) };
     return { type: 'import', ...stamp, entity };
   }
@@ -87,7 +88,7 @@ function patchBetween(from: Content, to: Content): EntityPatch {
   };
 }
 
-/** Null for a key that `to` lacks. */
+/** Returns the patch that turns `from` into `to`. A key that is missing in `to` gets the value null. */
 function differing<Value>(
   from: Readonly<Record<string, Value>>,
   to: Readonly<Record<string, Value>>,
