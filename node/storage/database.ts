@@ -37,8 +37,8 @@ export interface Schema {
   readonly tables: readonly Table[];
   readonly migrations: readonly Migration[];
   /**
-   * Whether the existing tables hold data of a cluster. If so, a missing table means damage, and creating it anew would hide
-   * the loss. Otherwise missing tables are simply created.
+   * Whether the existing tables hold data of a cluster. If so, a missing table means damage, and recreating it would
+   * hide the loss. If not, missing tables are created.
    */
   readonly holdsData: (database: Connection, present: ReadonlySet<string>) => boolean;
 }
@@ -48,22 +48,27 @@ export interface OpenOptions {
   readonly journalMode?: 'WAL' | 'DELETE';
   /** Size of the page cache. Defaults to SQLite's own setting (16 MiB). */
   readonly cacheKibibytes?: number;
-  /** See {@link layOutLog}. */
+  /** Whether to preallocate the write-ahead log. See {@link layOutLog}. */
   readonly layOutLog?: boolean;
 }
 
-/** How long to wait for a lock. Only readers of snapshots hold one, and only briefly. */
+/** How long to wait for a database lock. Only readers of snapshots hold such a lock, and only briefly. */
 const busyTimeoutMs = 5_000;
-/** Size of the write-ahead log, in pages of 4 KiB, at which SQLite writes it back into the database. */
+/** Size of the write-ahead log, in pages of 4 KiB, at which SQLite checkpoints it into the database. */
 const checkpointPages = 2_000;
-/** Size of the write-ahead log: its header, and each page with the header of its frame. */
+/** Full size of the write-ahead log: the file header, plus a frame header and a page for each frame. */
 const logBytes = 32 + checkpointPages * (24 + 4_096);
 /** With less free space than this, no space is reserved for the write-ahead log, because that could fill the disk. */
 const freeBytesForLayoutMin = 256 << 20;
-/** After a long read has let the write-ahead log grow, its next reset truncates it to this size. */
+/**
+ * A long read transaction can make the write-ahead log grow. SQLite truncates it to this size when it next resets it.
+ */
 const walBytesMax = 64 << 20;
 
-/** Opens for writing, creates missing tables and migrates older schemas. Throws `newer-schema` or `damaged` without a change. */
+/**
+ * Opens a database for writing, creates missing tables and migrates older schemas. Throws `newer-schema` or `damaged`
+ * without modifying the database.
+ */
 export function openDatabase(path: string, schema: Schema, options: OpenOptions): Connection {
   const database = translate(path, () => new Database(path, { timeout: busyTimeoutMs }));
   try {
@@ -87,12 +92,12 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
 }
 
 /**
- * Preallocates the write-ahead log to its full size. Syncing a growing file also writes file system metadata, which takes about
- * as long again (see docs/performance.md). SQLite overwrites the zeros and never mistakes them for data, because each of its
- * frames carries the salt of the log.
+ * Preallocates the write-ahead log to its full size. Syncing a growing file also writes file system metadata, which
+ * roughly doubles the time of a sync (see docs/performance.md). SQLite overwrites the zeros and never mistakes them for
+ * data, because each valid frame carries the salt of the log.
  */
 function layOutLog(database: Connection, path: string): void {
-  // Earlier builds let SQLite fill the log through this table, and a killed process may have left it behind.
+  // Earlier builds preallocated the log by writing to this table, and a killed process may have left it behind.
   database.exec('DROP TABLE IF EXISTS layout');
   const log = `${path}-wal`;
   const begins = sizeOf(log);
@@ -107,7 +112,10 @@ function layOutLog(database: Connection, path: string): void {
   }
 }
 
-/** SQLite silently keeps another mode if the file system does not support the requested one, as on most network file systems. */
+/**
+ * Sets the journal mode and verifies it. SQLite silently keeps another mode if the file system does not support the
+ * requested one, as on most network file systems.
+ */
 function setJournalMode(database: Connection, path: string, mode: 'WAL' | 'DELETE'): void {
   const found = database.pragma(`journal_mode = ${mode}`, { simple: true });
   if (String(found).toUpperCase() === mode) return;
@@ -135,8 +143,9 @@ export function openReadOnly(path: string): Connection {
 }
 
 /**
- * Lets SQLite roll back a journal that a killed process left behind. SQLite keeps one while it switches a new or installed
- * database to its write-ahead log. The journal holds no data of ours, but a read-only connection cannot get past it.
+ * Lets SQLite roll back a rollback journal that a killed process left behind. SQLite uses such a journal while it
+ * switches a new or installed database to WAL mode. The journal contains no application data, but a read-only
+ * connection cannot read the database until it is rolled back.
  */
 export function rollBackJournal(path: string): void {
   if (sizeOf(`${path}-journal`) === 0) return;
@@ -215,7 +224,10 @@ function refuseLoss(database: Connection, path: string, schema: Schema): void {
   }
 }
 
-/** For files without permission to write, SQLite reports that they are read-only or cannot be opened. */
+/**
+ * Whether the error is caused by missing file permissions. SQLite reports that case only as a read-only database, or as
+ * one that cannot be opened.
+ */
 function isForbidden(error: unknown, path: string): boolean {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (code === 'EACCES' || code === 'EPERM') return true;

@@ -9,7 +9,7 @@ import { type Connection, openDatabase, type Schema, translate } from './databas
 import { removeDatabase } from './directory/files.js';
 
 export interface HistoryRow {
-  /** Two rows with one key are the same event. */
+  /** Deduplication key: rows with the same key are the same event. */
   readonly key: string;
   /** Time of the event in milliseconds since 1970, by the clock of its publisher. */
   readonly at: number;
@@ -39,7 +39,7 @@ export interface HistoryBounds {
   readonly eventsMax: number;
 }
 
-/** How far another controller's history was read: its file, and the last row in it. */
+/** How far another controller's history has been read: the id of its history file, and the last row that was read. */
 export interface HistoryMark {
   readonly store: string;
   readonly seq: number;
@@ -64,7 +64,7 @@ const historySchema: Schema = {
       CREATE INDEX IF NOT EXISTS events_by_kind ON events (kind, at, id)`,
     },
     {
-      // The id of this file and the name of its cluster; and for each other controller, how far its history was read.
+      // Stores the id of this file, the name of its cluster, and how far each other controller's history has been read.
       name: 'marks',
       sql: `CREATE TABLE IF NOT EXISTS marks (
         name TEXT PRIMARY KEY,
@@ -91,7 +91,8 @@ export class HistoryStore {
     this.#path = path;
     this.#database = open(path);
     const found = this.mark(clusterMark);
-    // The directory was reset by a release that does not remove this file, and now belongs to another cluster.
+    // Delete the events if they belong to another cluster. That happens if the directory was reset by a release that
+    // does not remove this file.
     if (found !== undefined && found.store !== cluster)
       this.#run(() => this.#database.exec('DELETE FROM events; DELETE FROM marks'));
     this.setMark(clusterMark, { store: cluster, seq: 0 });
@@ -99,7 +100,7 @@ export class HistoryStore {
     this.setMark(ownMark, { store: this.id, seq: 0 });
   }
 
-  /** Skips rows whose key already exists. */
+  /** Inserts the rows, and skips those whose key already exists. */
   add(rows: readonly HistoryRow[]): void {
     const insert = this.#database.prepare<HistoryRow>(
       'INSERT OR IGNORE INTO events (key, at, id, kind, body) VALUES (@key, @at, @id, @kind, @body)',
@@ -111,7 +112,7 @@ export class HistoryStore {
     );
   }
 
-  /** Newest first. */
+  /** Returns one page of matching events, newest first. */
   page({ since, until, kinds, before, limit }: HistoryQuery): readonly HistoryRow[] {
     const wanted = kinds.map(() => '?').join(', ');
     const { at, id } = before ?? { at: Number.MAX_SAFE_INTEGER, id: '' };

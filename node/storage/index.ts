@@ -1,21 +1,22 @@
 /**
- * Storage: one data directory, open to serve.
+ * Storage manages the data directory of a running controller.
  *
- * When `raft.persist` returns, its batch is on disk. The model and its position change together or not at all. A snapshot is
- * installed whole or not at all. A damaged entry or snapshot gives an error, never data. Storage needs a local disk that
- * keeps synced data. It never decides whether a directory may be served (`node/member/start/decide-start.ts` does, from the
- * findings of `inspectDirectory`), and never begins a history by itself.
+ * When `raft.persist` returns, its batch is on disk. The model and its position change atomically, and a snapshot is
+ * installed atomically. Reading a damaged entry or snapshot throws an error, and never returns data. Storage needs a
+ * local disk that preserves synced data. It never begins a history unless it is asked to, and never decides whether a
+ * controller may start on a directory. `node/member/start/decide-start.ts` decides that from the findings of
+ * `inspectDirectory`.
  *
  *     lock.db      the lock of the directory
  *     raft.db      the log, the hard state, and the identity of the owner
  *     model.db     the model with its position
- *     write-mark.N an empty file whose name shows an older copy of raft.db
- *     history.db   events that were published and heard
+ *     write-mark.N an empty file whose name reveals that raft.db was replaced by an older copy
+ *     history.db   events that were published or received
  *     staging/     a snapshot that is being received
  *     restore/     a snapshot to be restored, and the model made from it
  *     transfer/    snapshots for followers
  *     snapshots/   snapshots requested without a path
- *     backups/     snapshots requested by operators, and files that a reset has put aside
+ *     backups/     snapshots requested by operators, and files that a reset has moved away
  *     reset.json   a reset that was committed and is not finished
  */
 import { closeSync, mkdirSync, openSync, readSync } from 'node:fs';
@@ -109,7 +110,7 @@ export type * from './types.js';
 
 export interface StorageOptions {
   readonly directory: string;
-  /** Lock of the directory; taken here if not given, and released by `close`. */
+  /** The lock of the directory, if the caller already holds it. Otherwise it is acquired here. `close` releases it. */
   readonly lock?: DirectoryLock;
   /** The cluster, controller and version that snapshots record as their origin. */
   readonly clusterName: string;
@@ -117,14 +118,14 @@ export interface StorageOptions {
   readonly softwareVersion: string;
   /** Time of day in milliseconds since 1970, for manifests. */
   readonly now: () => number;
-  /** Replaces the threads in the simulator, which could not reproduce their timing. */
+  /** Replaces the worker threads. The simulator uses this, because the timing of real threads is not reproducible. */
   readonly background?: {
     readonly runJob: JobRunner;
     readonly prepareHash: (model: HashedModel) => Promise<PreparedHash>;
   };
 }
 
-/** Rows deleted in one slice of a compaction: about a millisecond. */
+/** Number of rows that one slice of a compaction deletes. A slice takes about a millisecond. */
 const compactRowsMax = 1_000;
 
 /** Storage that is backed by files. */
@@ -137,7 +138,10 @@ export interface DirectoryStorage extends ControllerStorage {
   recover(request: RecoverRequest): Promise<Recovered>;
   /** Reads a snapshot file whole, in the worker thread. Rejects with `snapshot-invalid` or `newer-schema`. */
   verifySnapshot(path: string): Promise<SnapshotFile>;
-  /** Call this before the process exits: Node crashes if it ends a thread in the middle of a call to SQLite. */
+  /**
+   * Aborts hashing and waits for it to end. Call this before the process exits, because Node crashes if it terminates a
+   * thread in the middle of a call to SQLite.
+   */
   endHashing(): Promise<void>;
   /** Describes a database that was deleted, replaced or hidden by a mount since it was opened; null if there is none. */
   lostFile(): string | null;
@@ -146,8 +150,8 @@ export interface DirectoryStorage extends ControllerStorage {
 }
 
 /**
- * Opens a directory to serve: creates missing files, finishes a reset or an install that a crash interrupted, and raises the
- * incarnation.
+ * Opens a directory for a running controller. Creates missing files, finishes a reset or an install that a crash
+ * interrupted, and increases the incarnation.
  */
 export function openStorage(options: StorageOptions): DirectoryStorage {
   const lock = options.lock ?? lockDirectory(options.directory);
@@ -159,7 +163,8 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
     dropDamagedTail({ raft, model });
     if (raft.isCopy()) {
       markCopyAsRecovering({ raft, model });
-      // Forget a promise to found a cluster: the original directory may have founded it since the copy, and voted in it.
+      // Discard any promise to found a cluster. Since the copy was made, the controller may have founded that cluster
+      // on the original directory, and voted in it.
       raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
     }
     raft.noteOrigin();

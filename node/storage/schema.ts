@@ -24,7 +24,8 @@ export const raftSchema: Schema = {
       )`,
     },
     {
-      // Single rows for hard state, compaction point, identity, incarnation, removed mark, and an install that is under way.
+      // Holds one row for each key, such as the hard state, compaction point, identity, incarnation, removed mark and
+      // pending install. See `state-rows.ts`.
       name: 'state',
       sql: `CREATE TABLE IF NOT EXISTS state (
         key TEXT PRIMARY KEY,
@@ -76,9 +77,10 @@ export const modelSchema: Schema = {
       CREATE INDEX IF NOT EXISTS entity_references_by_source ON entity_references (kind, id)`,
     },
     {
-      // `entity` is null for a refusal, whose code and message are in `refusal`. For an update, `refusal` holds the values that
-      // were replaced, because earlier versions could not read a file with another column. Request ids are unique. The store
-      // enforces that in memory, because an index over random ids would cost as much as the rest of a write.
+      // `entity` is null for a refusal, whose code and message are in `refusal`. For an update, the column `refusal` is
+      // reused for the values that were replaced, because earlier versions could not read a file with another column.
+      // Request ids are unique. The store enforces that in memory, because an index over random ids would cost as much
+      // as the rest of a write.
       name: 'journal',
       sql: `CREATE TABLE IF NOT EXISTS journal (
         idx INTEGER PRIMARY KEY,

@@ -9,7 +9,7 @@ export const Database: typeof Sqlite = await load();
 async function load(): Promise<typeof Sqlite> {
   try {
     const { default: Loaded } = await import('better-sqlite3');
-    // Loads the binary, which may be built for another system.
+    // Open a database to force the native binary to load now. This fails if it was built for another system.
     new Loaded(':memory:').close();
     return Loaded;
   } catch (cause) {

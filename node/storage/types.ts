@@ -33,7 +33,7 @@ export interface Identity {
   readonly clusterName: string;
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** How often the id had been readmitted when this directory joined; absent for 0. */
+  /** How many times the id had been joined again after a removal when this directory joined. Absent for 0. */
   readonly generation?: number | undefined;
 }
 
@@ -41,12 +41,12 @@ export interface Identity {
 export interface CompactionPoint {
   readonly index: Index;
   readonly term: Term;
-  /** Timeline of the model at that point: the log does not continue a model of another timeline. */
+  /** The model's timeline at that point. The log must not be applied to a model of an unrelated timeline. */
   readonly timeline: Timeline | null;
 }
 
 export interface RemovedMark {
-  /** The member that reported the removal; this member itself if it applied the entry. */
+  /** The member that reported the removal. It is this member's own id if it applied the removal entry itself. */
   readonly by: NodeId;
   /** Index of the removal in the log, as far as it is known. */
   readonly index: Index;
@@ -61,7 +61,10 @@ export interface RemovedMark {
 export interface PersistBatch {
   /** The required log end of the member from now on; null if it has none. */
   readonly requiredLogEnd?: RequiredLogEnd | null;
-  /** The member's record of other members' promises. Without other changes it waits for the next write. */
+  /**
+   * The last known votes and acknowledgements of the members. If nothing else has changed, they are stored with the
+   * next write.
+   */
   readonly pasts?: readonly KnownPast[];
   /** Entries to append, without a gap. Stored entries at or after the first of these are deleted. */
   readonly entries?: readonly Entry[];
@@ -70,8 +73,8 @@ export interface PersistBatch {
 
 export interface BackgroundSync {
   /**
-   * Stores the batch like `RaftStore.persist`, and throws the same errors. The batch is durable only when the promise resolves;
-   * undefined means that nothing had to be written. After a rejection, the contents of the disk are unknown.
+   * Stores the batch like `RaftStore.persist`, and throws the same errors. The batch is durable only when the promise
+   * resolves. Returns undefined if nothing had to be written. After a rejection, the contents of the disk are unknown.
    */
   persist(batch: PersistBatch): Promise<void> | undefined;
   /** Writes and syncs one page without changing any data, so that the caller can measure the disk. */
@@ -80,14 +83,17 @@ export interface BackgroundSync {
 
 /** The log, the hard state, and the member's record about itself. */
 export interface RaftStore extends LogStore, NoteStore {
-  /** The log begins after this point. All zero, without a timeline, in a directory that has never had a snapshot. */
+  /**
+   * The log begins after this point. In a directory that has never had a snapshot, the index and term are 0, and the
+   * timeline is null.
+   */
   compactionPoint(): CompactionPoint;
   hardState(): HardState;
   identity(): Identity | null;
   /**
-   * A number that increases each time the directory is opened to serve. It is the time of day, or the previous number plus one
-   * if that is higher. A member that starts on an older copy or an empty directory therefore still gets a higher number than
-   * the incarnations that it has forgotten.
+   * A number that increases each time a controller opens the directory. It is the current time, or the previous number
+   * plus one if that is higher. A member that starts on an older copy or an empty directory therefore still gets a
+   * higher number than its earlier incarnations, of which it has no record.
    */
   incarnation(): number;
   /** The incarnation before this one; 0 on the first start. */
@@ -105,22 +111,28 @@ export interface RaftStore extends LogStore, NoteStore {
   /** The first entry after `index` that is missing or does not match its checksum. */
   firstDamagedAfter(index: Index): Index | undefined;
   /**
-   * Stores the batch in one transaction and one sync; durable when it returns. A batch with nothing new but the commit index
-   * is kept in memory and written with the next one. Throws `storage-full` with nothing stored, and another code for any other
-   * failure of the disk: the member must then stop, because the contents of the disk are unknown.
+   * Stores the batch in one transaction with one sync. It is durable when the call returns. A batch that changes only
+   * the commit index is kept in memory, and written with the next batch.
+   *
+   * If the disk is full, this throws `storage-full` and stores nothing. After any other disk error, the member must
+   * stop, because the contents of the disk are unknown.
    */
   persist(batch: PersistBatch): void;
   /** Syncs outside the main thread, for slow disks; absent in a store that cannot do that. */
   readonly background?: BackgroundSync;
-  /** Durable when it returns. Throws `wrong-cluster` or `wrong-node` if the directory already has another identity. */
+  /**
+   * Stores the identity durably. Throws `wrong-cluster` or `wrong-node` if the directory already has another identity.
+   */
   setIdentity(identity: Identity): void;
-  /** Durable when it returns. `removedMark` reports the mark even if this throws `storage-full`. */
+  /**
+   * Durably records that this member was removed. `removedMark` returns the mark even if this throws `storage-full`.
+   */
   markRemoved(mark: RemovedMark): void;
   /** The last stored required log end. The Raft core determines whether the log has reached it. */
   requiredLogEnd(): RequiredLogEnd | null;
   /**
-   * Drops a damaged entry and all after it, none of them known to be committed, and stores the resulting required log end in the same
-   * write. The core must then be created again from the remaining log.
+   * Drops a damaged entry and all later ones, and stores the resulting required log end in the same write. None of
+   * these entries may be known to be committed. The Raft core must then be created again from the remaining log.
    */
   dropDamagedFrom(index: Index): void;
   /**
@@ -142,9 +154,11 @@ export interface DurableModelStore extends ModelStore {
    */
   makeDurable(): Promise<ModelMeta | undefined>;
   /**
-   * Ends the transaction in which recent changes are gathered, without a sync. This also happens automatically after a
-   * number of rows and before a snapshot. Call it regularly, so that a restart has little to replay. Throws `storage-full`;
-   * the gathered changes may then be lost: `meta` has the position of the model, and the log holds the entries after it.
+   * Commits the transaction that collects recent changes, without a sync. This also happens automatically after a
+   * number of rows, and before a snapshot. Call it regularly, so that a restart has little to replay.
+   *
+   * If it throws `storage-full`, the collected changes may be lost. `meta` then returns the position that the model was
+   * rolled back to, and the log still has the entries after it.
    */
   commit(): void;
   sizeBytes(): number;
@@ -178,7 +192,10 @@ export interface SnapshotManifest {
   readonly createdAt: number;
   readonly createdBy: NodeId;
   readonly origin: SnapshotOrigin;
-  /** For a scheduled backup: one more than that of the schedule's previous backup. Absent before version 0.3.0. */
+  /**
+   * The number of a scheduled backup, which increases by one with each backup of the schedule. Absent before version
+   * 0.3.0.
+   */
   readonly sequence?: number;
   /** Position, term, cluster id and configuration, read from the model in the same transaction. */
   readonly meta: ModelMeta;
@@ -204,8 +221,8 @@ export interface Staging {
    */
   writeChunk(offset: number, bytes: Uint8Array): boolean;
   /**
-   * Syncs the file and verifies its size, checksum, structure, manifest and contents. Throws `snapshot-invalid` after
-   * deleting the bytes.
+   * Syncs the file and verifies its size, checksum, structure, manifest and contents. Throws `snapshot-invalid` if the
+   * file is incomplete or damaged. A damaged file is deleted.
    */
   finish(): Promise<StagedSnapshot>;
   /** Deletes the received bytes. */
@@ -231,7 +248,7 @@ export interface InstallRequest extends PersistBatch {
 export interface RestoreRequest {
   /** Checksum of the file, which must be staged. */
   readonly sha256: string;
-  /** Meta of the new model, whose position comes just after the present one. */
+  /** Meta of the new model. Its position is directly after that of the current model. */
   readonly meta: ModelMeta;
 }
 
@@ -256,7 +273,10 @@ export interface KindDifference {
 export interface InitialState {
   readonly identity: Identity;
   readonly timeline: Timeline;
-  /** The log begins after this point. Index and term are at least 1, so that every joining member must take a snapshot first. */
+  /**
+   * The log begins after this point. The index and term are at least 1, so that every joining member must install a
+   * snapshot first.
+   */
   readonly snapshot: SnapshotMeta;
   readonly hardState: HardState;
   /** The first members, as the model stores them. */
@@ -290,16 +310,16 @@ export interface ModeChange {
   readonly configuration: Configuration;
 }
 
-/** Steps of every exchange of the model: see `install.ts`. */
+/** The steps that every replacement of the model goes through. See `install.ts`. */
 export type ExchangeStep = 'commit' | 'exchange' | 'done';
 
 /** Steps of a change of mode, reported so that tests can kill the process after each. */
 export type ModeChangeStep = 'copy' | ExchangeStep;
 
-/** One data directory, open to serve, and locked against every other process. */
+/** The data directory of a running controller. It is locked against every other process. */
 export interface Storage {
   readonly raft: RaftStore;
-  /** The object stays the same after `install`; only its contents are exchanged. */
+  /** The model store. `install` replaces its contents, but the object stays the same. */
   readonly model: DurableModelStore;
   /**
    * Writes a snapshot of the model to a new file, in a worker thread, while writes go on. Without a path, the file goes into
@@ -320,7 +340,7 @@ export interface Storage {
   readSnapshotChunk(file: ChunkSource, offset: number, bytesMax: number): Uint8Array;
   /** Reads a snapshot file whole and checks it, in a thread. Throws `snapshot-invalid` or `newer-schema`. */
   inspectSnapshot(path: string): Promise<SnapshotFile>;
-  /** Continues staging the same file if there is one, or begins anew. */
+  /** Starts receiving a snapshot, or resumes the transfer if part of the same file is already staged. */
   beginStaging(meta: StagingMeta): Staging;
   /**
    * Prepares a thread that hashes the model while writes continue. Resolves when the thread is ready for `begin`. Jobs on whole
@@ -328,16 +348,20 @@ export interface Storage {
    */
   prepareHash(): Promise<PreparedHash>;
   /**
-   * Replaces model and log with the staged snapshot. The commit is one transaction of `raft.db`: a crash before it changes
-   * nothing, and after a later crash the next opening finishes the install. Durable when it resolves. Waits only for a snapshot
-   * that is being written at the same time.
+   * Replaces the model and the log with the staged snapshot, and resolves when that is durable. It first waits for the
+   * jobs of the worker thread, such as a snapshot that is being written. The commit point is one transaction in
+   * `raft.db`. A crash before it changes nothing. After a later crash, the install is finished when the directory is
+   * next opened.
    */
   install(request: InstallRequest): Promise<void>;
-  /** Begins a history on a blank directory: identity, timeline, first configuration. As atomic as `install`. */
+  /**
+   * Begins a history in a blank directory by writing the identity, the timeline and the first configuration. Atomic,
+   * like `install`.
+   */
   initialise(state: InitialState): Promise<void>;
   /**
-   * Receives a snapshot for a restore, in a folder of its own: it may exist beside the one of `beginStaging`, and stays
-   * until it is restored or discarded. `finish` verifies it. Continues with the same file, or begins anew.
+   * Starts or resumes receiving a snapshot for a restore. `Staging.finish` verifies it. The file has its own folder, so
+   * it can coexist with the snapshot of `beginStaging`. It is kept until it is restored or discarded.
    */
   beginRestore(meta: StagingMeta): Staging;
   /** The complete file that is staged for a restore, or null. Survives a restart. */
@@ -346,10 +370,13 @@ export interface Storage {
   /** Lists the changes that restoring the staged file would make. Reads both models whole, in a thread. */
   compareRestore(): Promise<readonly KindDifference[]>;
   /**
-   * Verifies the staged file once more and replaces the entities of the model with those of the file; members, operations and
-   * the log stay. The caller must apply nothing meanwhile. The commit is one transaction of `raft.db`: a crash before it leaves
-   * the old model and the staged file, and after a later crash the next opening finishes the restore. Durable when it resolves.
-   * Throws `snapshot-invalid` after deleting the file, or `storage-full`.
+   * Verifies the staged file once more, and replaces the entities of the model with those of the file. The members, the
+   * operations and the log are kept. The caller must not apply entries in the meantime. Resolves when the result is
+   * durable.
+   *
+   * The commit point is one transaction in `raft.db`. A crash before it leaves the old model and the staged file. After
+   * a later crash, the restore is finished when the directory is next opened. Throws `storage-full`, or
+   * `snapshot-invalid` after deleting the file.
    */
   restoreModel(request: RestoreRequest): Promise<void>;
   /**
@@ -358,8 +385,9 @@ export interface Storage {
    */
   adoptSnapshot(staged: StagedSnapshot): Promise<void>;
   /**
-   * Makes the model durable, then drops log entries up to `throughIndex` (never beyond what is durable), in slices of at most
-   * a few milliseconds each with turns of the event loop between them. Resolves to the first index that is left.
+   * Makes the model durable, and then drops log entries up to `throughIndex`, but never beyond the model's durable
+   * position. Works in slices of at most a few milliseconds, and yields to the event loop between them. Resolves to the
+   * first remaining index.
    */
   compactLog(throughIndex: Index): Promise<Index>;
   close(): void;
@@ -368,28 +396,31 @@ export interface Storage {
 /** The model of a controller that can be standalone. Without a log, the model itself must make changes durable. */
 export interface SelfDurableModelStore extends DurableModelStore {
   /**
-   * Makes each `commit` sync, so that its changes are durable when it returns. If such a commit fails, the model returns to
-   * the state after the last one.
+   * Turns on or off a sync at each `commit`, which makes the changes durable when `commit` returns. If such a commit
+   * fails, the model is rolled back to the last successful commit.
    */
   syncCommits(on: boolean): void;
 }
 
-/** A prepared change of mode. So far it has only made a copy beside the model. */
+/** A change of mode that is prepared but not committed. Only a copy of the model has been written so far. */
 export interface PreparedModeChange {
   /**
-   * Puts the copy in place. It is synchronous, so no write can intervene, and as atomic as `install`: the commit is one
-   * transaction of `raft.db`. An error that is thrown after `raft.standalone()` has changed comes after the commit, and the
-   * next opening finishes the change.
-   * @throws QuorateError `behind` if the model has changed since the copy was made, or `storage-full`; nothing has changed
-   * then.
+   * Replaces the model with the copy. It is synchronous, so no write can intervene. Like `install`, it is atomic, with
+   * one transaction in `raft.db` as its commit point. If an error is thrown and `raft.standalone()` has already
+   * changed, the commit has happened, and the change is finished when the directory is next opened.
+   * @throws QuorateError `behind` if the model has changed since the copy was made, or `storage-full`. In both cases
+   * nothing has changed.
    */
   commit(onStep?: (step: ModeChangeStep) => void): void;
 }
 
-/** Small facts that outlast a restart. */
+/** Stores small facts that must survive a restart. */
 export interface NoteStore {
   notes(): Notes;
-  /** Durable when it returns, unless the disk is full. An undefined value deletes that note. */
+  /**
+   * Merges `changes` into the notes, and stores them durably unless the disk is full. An undefined value deletes a
+   * note.
+   */
   note(changes: Notes): void;
 }
 
@@ -398,8 +429,8 @@ export interface ControllerStorage extends Storage {
   readonly raft: RaftStore;
   readonly model: SelfDurableModelStore;
   /**
-   * Calls the listener when damage is found in the model or its snapshots. Damage in the log is reported to the reader of the
-   * log instead.
+   * Calls the listener when damage is found in the model. Damage in the log is thrown to the caller that reads the log
+   * instead.
    */
   watchDamage(listener: (error: QuorateError) => void): void;
   /** Begins the history of a standalone controller on a blank directory. As atomic as `install`. */

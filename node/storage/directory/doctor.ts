@@ -47,7 +47,10 @@ export interface Examination {
   readonly findings: readonly Finding[];
 }
 
-/** With less free space than this, the next snapshot or install may not fit. */
+/**
+ * The doctor warns if the free space is less than this multiple of the databases' size, or less than
+ * `freeWarnMinBytes`. The next snapshot or install may then not fit.
+ */
 const freeWarnFactor = 3;
 const freeWarnMinBytes = 256 << 20;
 /** With less free space than this, writes will soon be refused. */
@@ -86,8 +89,8 @@ function examine(directory: string): Examination {
 }
 
 /**
- * The remedy for a member that has lost promises or data is to replace it. A controller without other voters has to continue
- * from the parts that are intact.
+ * Returns the remedy for lost votes or data. In a cluster with other voters, the member is replaced. A controller
+ * without other voters has to continue from the data that is intact.
  */
 function replaceRemedy(
   { directory, model }: DirectoryFacts,
@@ -140,7 +143,10 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
   ];
 }
 
-/** Reports damage at the end of the log, which the member repairs by itself if it can reach a member that has the entries. */
+/**
+ * Reports damage at the end of the log. The member repairs it automatically if it can reach a member that has the
+ * entries.
+ */
 function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
   const [first] = droppable;
   const healing =
@@ -208,7 +214,7 @@ function olderSchema(check: string, age: string, version: number): readonly Find
   ];
 }
 
-// -------------------------------------------------------------------------------------------------- how they fit together
+// ---------------------------------------------------------------------------------------- consistency of log and model
 
 function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): readonly Finding[] {
   const { raft, model } = facts;
@@ -306,7 +312,10 @@ function examineSnapshots(directory: string): readonly Finding[] {
   return findings;
 }
 
-/** Lists finished files: names of unfinished ones begin with a dot, and side files belong to their databases. */
+/**
+ * Lists the finished files in a folder. Unfinished files, whose names begin with a dot, and SQLite's side files are
+ * skipped.
+ */
 function filesIn(folder: string): readonly string[] {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { withFileTypes: true })
@@ -324,12 +333,12 @@ function examineSpace({ directory }: DirectoryFacts): Finding {
   return free < wanted ? warn('free-space', sentence, 'Free or add space.') : ok('free-space', sentence);
 }
 
-/** A read-only disk, a used-up quota and missing inodes show only when something is written. */
+/** Tries a write, because only a write reveals a read-only disk, an exhausted quota or a lack of inodes. */
 function examineWriting(directory: string): readonly Finding[] {
   const error = trialWrite(directory);
   if (error === undefined) return [];
   const { code, message, remedy } = toQuorateError(error);
-  // The controller may run as another user than the doctor.
+  // A missing permission is only a warning, because the controller may run as a different user than the doctor.
   const finding = code === 'permission-denied' ? warn : fail;
   return [finding('writable', `No file can be written: ${message}.`, remedy)];
 }

@@ -20,7 +20,7 @@ export interface RaftFacts {
   readonly standalone: boolean;
   /** A snapshot whose install was committed and not finished. */
   readonly pendingInstall: StateValue<'install'> | null;
-  /** Entries that the member dropped and has not received again; until then it does not vote. */
+  /** Set if the member has lost entries and has not received them again. It does not vote until it has. */
   readonly requiredLogEnd: StateValue<'debt'> | null;
   /** The directory is a copy that no controller has opened yet, so it may lack entries without having a required log end. */
   readonly isCopy?: boolean;

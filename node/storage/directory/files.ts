@@ -36,15 +36,15 @@ export function syncFolder(path: string): void {
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {
   const { code, errno } = error as NodeJS.ErrnoException;
-  // Node has no name for the error of a used-up quota.
+  // Node has no error code for an exhausted quota, so compare the errno.
   return code === 'ENOSPC' || errno === -constants.errno.EDQUOT;
 }
 
 const trialBytes = 64 << 10;
 
 /**
- * Writes a small file into the folder and removes it; returns the error, if there is one. SQLite does not tell why a system call
- * failed, and only a write shows a quota.
+ * Writes a small file into the folder and removes it. Returns the error, if any. This is needed because SQLite does not
+ * report why a system call failed, and only a write reveals an exhausted quota.
  */
 export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
   const path = join(folder, `.room-${process.pid}`);
@@ -52,7 +52,7 @@ export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
   try {
     try {
       writeFileSync(path, Buffer.alloc(trialBytes));
-      // A database needs one descriptor for each of its files.
+      // Also check that enough file descriptors are available: a database needs one for each of its files.
       while (descriptors.length < sideFiles.length) descriptors.push(openSync(path, 'r'));
     } finally {
       for (const descriptor of descriptors) closeSync(descriptor);
@@ -95,8 +95,8 @@ export function giveToOwner(directory: string, { uid, gid }: Pick<Stats, 'uid' |
 const readBytes = 1 << 20;
 
 /**
- * The checksum in hexadecimal. Never call this on an SQLite file that this process has open: closing the file would drop
- * SQLite's locks.
+ * Returns the file's SHA-256 in hexadecimal. Never call this on an SQLite file that this process has open, because
+ * closing the file would drop SQLite's locks.
  */
 export function sha256OfFile(path: string): string {
   const hash = createHash('sha256');

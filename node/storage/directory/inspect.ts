@@ -37,7 +37,7 @@ export type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge };
 export interface InspectOptions {
   /** Also reads every entry and checks both databases page by page, for the doctor. A start only makes a quick check. */
   readonly thorough?: boolean;
-  /** This process has locked the directory itself. */
+  /** Set if this process already holds the lock of the directory. */
   readonly lockedByUs?: boolean;
 }
 
@@ -64,12 +64,12 @@ export function inspectDirectory(directory: string, options: InspectOptions = {}
   const locked = exists && options.lockedByUs !== true && isDirectoryLocked(directory);
   const blank = { directory, exists, locked, raft: blankRaft, model: blankModel };
   if (!exists || locked) return blank;
-  // After a committed reset, the remaining files no longer count, and the next opening removes them.
+  // After a committed reset, the directory counts as blank. The remaining files are removed when it is next opened.
   if (pendingReset(directory) !== undefined) return blank;
   const thorough = options.thorough ?? false;
   const raft = inspectRaft(directory, thorough);
   const model = inspectModel(directory, raft, thorough);
-  // Another process has begun to write meanwhile, so the facts may come from two different moments.
+  // If another process has locked the directory in the meantime, the facts may be inconsistent, so discard them.
   if (options.lockedByUs !== true && isDirectoryLocked(directory)) return { ...blank, locked: true };
   return { directory, exists, locked, raft: thorough ? withDamagedEntries(directory, raft, model) : raft, model };
 }
@@ -222,7 +222,7 @@ function reading<Result>(path: string, work: (database: Connection) => Result): 
   }
 }
 
-/** Errors that come from the machine and not from the contents of a file. They must not be reported as damage. */
+/** Errors that are caused by the host, not by the contents of a file. They must not be reported as damage. */
 const isOfTheMachine: ReadonlySet<string> = new Set<ErrorCode>([
   'not-writable',
   'permission-denied',
@@ -238,7 +238,7 @@ function throwIfOfTheMachine(error: unknown, path: string): void {
   if (isOfTheMachine.has(failure.code)) throw failure;
 }
 
-/** Checks that both databases share: existence, owner, version, structure and tables. */
+/** Runs the checks that apply to both databases: existence, application id, schema version, integrity and tables. */
 function inspectDatabase<
   Facts extends { readonly schema: SchemaAge; readonly schemaVersion: number; readonly damage: readonly string[] },
 >(
@@ -269,8 +269,8 @@ function inspectOpen<
   const schemaVersion = schemaVersionOf(database);
   const present = tableNames(database);
   if (schemaVersion === 0 && present.size === 0) return blank;
-  // The tables and the version are written in one transaction, so a database without a version is blank. `openDatabase` assumes
-  // the same.
+  // The tables and the version are written in one transaction, so a database with tables but no version is not one of
+  // ours. `openDatabase` makes the same assumption.
   if (schemaVersion === 0 || applicationIdOf(database) !== schema.applicationId) {
     return {
       ...blank,
@@ -278,7 +278,7 @@ function inspectOpen<
       damage: [`${schema.name}.db is not a ${schema.name} database of a controller.`],
     };
   }
-  // This version does not know the tables of a newer one.
+  // A newer schema cannot be checked, because this version does not know its tables.
   if (schemaVersion > schema.version) return { ...blank, schema: 'newer', schemaVersion };
   const damage: string[] = [];
   const integrity = database.pragma(thorough ? 'integrity_check(10)' : 'quick_check(1)', { simple: true });
@@ -291,7 +291,9 @@ function inspectOpen<
   return read(database, { schema: age, schemaVersion, damage });
 }
 
-/** How the position of the model fits the log; `fits` if one of them is missing. */
+/**
+ * Whether the model's position is consistent with the log, and if not, why. The value is `fits` if either is missing.
+ */
 export const fitValues = ['fits', 'model-behind-log', 'model-ahead-of-log', 'other-timeline', 'other-cluster'] as const;
 export type Fit = (typeof fitValues)[number];
 
@@ -304,7 +306,7 @@ export function fitOf({ raft, model: { meta } }: DirectoryFacts): Fit {
     const relation = relateTimelines(point.timeline, meta.position.timeline);
     if (relation === 'older' || relation === 'conflict') return 'other-timeline';
   }
-  // The staged snapshot of an unfinished install has the position at which the log begins.
+  // This also works during an unfinished install, because the staged snapshot is at the position where the log begins.
   if (meta.position.index < point.index) return 'model-behind-log';
   return meta.position.index > lastIndex ? 'model-ahead-of-log' : 'fits';
 }

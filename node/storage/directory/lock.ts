@@ -18,8 +18,8 @@ export interface DirectoryLock {
 export const lockFileName = 'lock.db';
 
 /**
- * Locks the directory, and creates a missing one. Throws `data-dir-locked` at once if another process (or this one) has the
- * lock.
+ * Locks the directory, and creates it if it is missing. Throws `data-dir-locked` immediately if any process, including
+ * this one, already holds the lock.
  */
 export function lockDirectory(directory: string): DirectoryLock {
   const path = join(directory, lockFileName);

@@ -20,7 +20,7 @@ export class OpenFiles {
         if (found !== identity)
           return `${path} was ${found === undefined ? 'deleted, moved' : 'replaced'} or mounted over`;
       } catch (error) {
-        // Any other error, such as a missing permission, is no evidence that the file is gone.
+        // Only ENOTDIR shows that the file is gone. Other errors, such as a missing permission, are ignored.
         if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return `the directory of ${path} was replaced`;
       }
     }

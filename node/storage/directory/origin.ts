@@ -1,6 +1,7 @@
 /**
- * Identifies a database file by the file system's own data. A copy, or a file restored from a backup, has another time of
- * creation. A file moved within a file system, or a volume attached elsewhere, keeps it.
+ * Identifies a database file by its file system metadata, in order to detect copies. A copy, or a file restored from a
+ * backup, has a different creation time. The creation time does not change when a file is moved within a file system,
+ * or when its volume is attached to another machine.
  */
 import { statSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -8,11 +9,11 @@ import { type StoredMark, WriteMark } from './write-mark.js';
 
 export interface Origin {
   readonly inode: string;
-  /** Nanoseconds since 1970. */
+  /** Creation time of the file, in nanoseconds since 1970. */
   readonly bornAt: string;
 }
 
-/** Null if the file system does not store the time of creation. */
+/** Returns the file's inode and creation time, or null if the file system does not store creation times. */
 export function originOf(path: string): Origin | null {
   const { atime, mtime } = statSync(path);
   // If the file system has no creation time, Node returns the change time in its place. Updating the change time reveals that
@@ -23,9 +24,11 @@ export function originOf(path: string): Origin | null {
 }
 
 /**
- * Whether raft.db is a copy, or was overwritten with one. `noted` and `mark` are the values that raft.db stores. Changes
- * nothing. The inode is not compared, because some file systems renumber their files at each mount, and others give the number
- * of a deleted file to its copy. It is stored only for earlier versions.
+ * Whether raft.db is a copy, or was overwritten with one. `noted` and `mark` are the values stored in raft.db. This
+ * function modifies nothing.
+ *
+ * The inode is stored only for earlier versions, and is not compared. Some file systems renumber their files at each
+ * mount, and others reuse the inode of a deleted file for its copy.
  */
 export function isCopied(path: string, noted: Origin | undefined, mark: StoredMark | undefined): boolean {
   if (new WriteMark(dirname(path)).showsCopy(mark)) return true;

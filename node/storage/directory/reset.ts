@@ -1,13 +1,15 @@
 /**
- * Makes a data directory blank again. Its files are moved into a folder of `backups`, or deleted. Databases, side files and
- * the folder `staging` cannot be moved in one step, so the order is that of an install (`install.ts`):
- *  1. the backup folder is made and synced;
- *  2. the note `reset.json` is written and synced under another name, and then renamed: this is the commit. From here on the
- *     directory counts as blank, even if it still holds files;
- *  3. each file is moved, and the folders are synced;
- *  4. the note is removed.
- * A crash before step 2 changes nothing. After step 2, the next opening or reset repeats steps 3 and 4 for the files that are
- * still there. Snapshots in `snapshots` and `backups` stay.
+ * Makes a data directory blank again. Its files are moved into a subfolder of `backups`, or deleted. The databases,
+ * their side files and the folder `staging` cannot be moved atomically, so a reset uses the same approach as an install
+ * (`install.ts`):
+ * 1. The backup folder is created and synced.
+ * 2. The marker file `reset.json` is written and synced under a temporary name, and then renamed. This is the commit
+ *    point. From here on, the directory counts as blank, even if it still contains files.
+ * 3. Each file is moved, and the folders are synced.
+ * 4. The marker file is removed.
+ *
+ * A crash before step 2 changes nothing. After a later crash, the next process that opens or resets the directory
+ * repeats steps 3 and 4 for the remaining files. Snapshots in `snapshots` and `backups` are kept.
  */
 import {
   closeSync,
@@ -58,14 +60,15 @@ export interface DirectoryContents {
   readonly node: string | null;
   readonly membership: Membership;
   readonly position: Position | null;
-  /** Number of voters of the cluster, as far as this directory knows; otherwise 0. */
+  /** Number of voters in the configuration that this directory stores, or 0 if it stores none. */
   readonly voters: number;
   readonly damage: readonly string[];
 }
 
 /**
- * `contacted`: a leader has sent it messages, and it has made promises. `unknown`: it holds data that cannot be read,
- * because the data is damaged or of a newer version.
+ * The controller's relation to its cluster. `contacted` means that it has no identity yet, but has stored a term from a
+ * leader's messages. `unknown` means that the directory holds data that cannot be read, because it is damaged or from a
+ * newer version.
  */
 export type Membership = 'blank' | 'contacted' | 'joining' | 'voter' | 'learner' | 'removed' | 'standalone' | 'unknown';
 
@@ -108,7 +111,7 @@ function membershipOf({ raft, model }: DirectoryFacts): Membership {
   return raft.hardState.term > 0 ? 'contacted' : 'blank';
 }
 
-/** A reset that was committed and not finished; undefined if there is none. Throws `damaged` if the note cannot be read. */
+/** Returns the reset that is committed but not finished, if any. Throws `damaged` if `reset.json` cannot be read. */
 export function pendingReset(directory: string): ResetNote | undefined {
   const path = join(directory, resetNoteName);
   if (!existsSync(path)) return undefined;

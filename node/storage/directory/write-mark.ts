@@ -12,8 +12,8 @@ import { syncFolder } from './files.js';
 export interface StoredMark {
   readonly count: number;
   /**
-   * Creation time of the file. It reveals a copy by a tool that also deleted the newer mark. Absent if the file system has no
-   * creation times.
+   * Creation time of the mark file. It reveals a copy that was made by a tool which also deleted the newer mark file.
+   * Absent if the file system has no creation times.
    */
   readonly bornAt?: string | undefined;
 }
@@ -55,7 +55,7 @@ export class WriteMark {
     return { count: Math.max(named, stored?.count ?? 0) + 1, bornAt: hasBirthTimes ? this.#bornAt(named) : undefined };
   }
 
-  /** Call this when the mark is durable in raft.db. */
+  /** Renames the mark file to the new count. Call this only after the mark is durable in raft.db. */
   follow({ count }: StoredMark): void {
     if (count <= (this.#named ?? 0)) return;
     try {

@@ -1,7 +1,8 @@
 /**
- * Derives a required log end from the two kinds of loss that a directory itself reveals: damage above the known commit index,
- * and a directory that is a copy, which may be older than the member's last promises. A single voter gets no required log end,
- * because only other voters could supply the missing entries.
+ * Sets a required log end (see `RequiredLogEnd`) for the two kinds of data loss that can be detected from the directory
+ * alone. One is damage above the known commit index. The other is a copied directory, which may be older than the
+ * member's last votes and acknowledgements. A single voter gets no required log end, because only other voters could
+ * supply the missing entries.
  */
 import type { QuorateError } from '../../../messaging/errors.js';
 import { unknownLogEnd } from '../../raft/index.js';

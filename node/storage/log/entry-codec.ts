@@ -1,13 +1,13 @@
 /**
- * A log entry as a row, and its checksum. The checksum covers index, term, type and data, so that no row can take the place
- * of another.
+ * Converts log entries to and from database rows. A row's checksum covers the index, term, type and data, so that no
+ * row can be mistaken for another.
  */
 import { crc32 } from 'node:zlib';
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ConfChange, Entry, Index } from '../../raft/types.js';
 
-/** In the order of the columns: index, term, type, data, checksum. */
+/** A row of the table `entries`, with its columns in order: index, term, type, data, checksum. */
 export type EntryRow = [idx: number, term: number, type: number, data: Uint8Array, crc: number];
 
 const typeCodes = { normal: 0, configuration: 1, empty: 2 } as const;
@@ -42,13 +42,13 @@ function dataOf(entry: Entry): Uint8Array {
 export function fromRow(row: EntryRow): Entry {
   const [index, term, type, bytes, crc] = row;
   if (checksumOf(index, term, type, bytes) !== crc) throw damagedEntry(index, 'its checksum does not fit');
-  // SQLite returns a Buffer, but an entry always holds plain bytes.
+  // SQLite returns a Buffer, but the data of an entry is always a plain Uint8Array.
   const data = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   switch (type) {
     case typeCodes.normal:
       return { type: 'normal', term, index, data };
     case typeCodes.configuration:
-      // The checksum proves that `toRow` wrote these bytes.
+      // The cast is safe, because the checksum proves that `toRow` wrote these bytes.
       return { type: 'configuration', term, index, change: decode(data) as ConfChange };
     case typeCodes.empty:
       return { type: 'empty', term, index };

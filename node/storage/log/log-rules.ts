@@ -1,6 +1,6 @@
 /**
- * Invariants of everything that is stored, for all implementations of storage. They stay on in production: a member that
- * would break a promise stops instead (`InvariantViolation`).
+ * Invariants of the stored Raft state, shared by all implementations of storage. They are also checked in production: a
+ * member stops with `InvariantViolation` rather than contradict its earlier votes or acknowledgements.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { invariant } from '../../raft/invariant.js';
@@ -10,7 +10,7 @@ import type { CompactionPoint, Identity } from '../types.js';
 export const blankHardState: HardState = { term: 0, vote: '', commit: 0 };
 export const blankCompactionPoint: CompactionPoint = { index: 0, term: 0, timeline: null };
 
-/** Checks that entries follow without a gap, that their terms never fall, and that no committed entry is replaced. */
+/** Checks that the entries are contiguous, that their terms never decrease, and that no committed entry is replaced. */
 export function checkEntries(
   entries: readonly Entry[],
   log: { readonly compacted: Index; readonly lastIndex: Index; readonly commit: Index },
@@ -36,8 +36,8 @@ export function checkEntries(
 }
 
 /**
- * Checks that the term never falls, that there is one vote per term, and that the commit index never falls or exceeds the
- * log.
+ * Checks that the term never decreases, that there is at most one vote per term, and that the commit index neither
+ * decreases nor exceeds the log.
  */
 export function checkHardState(next: HardState, held: HardState, lastIndex: Index): void {
   invariant(next.term >= held.term, () => `the term would fall from ${held.term} to ${next.term}`);
@@ -53,8 +53,8 @@ export function checkHardState(next: HardState, held: HardState, lastIndex: Inde
 }
 
 /**
- * Whether a damaged entry may be dropped with all after it, and fetched again: it is not known to be committed, and there
- * are other voters. A single voter has committed everything that it has stored.
+ * Whether a damaged entry and all later ones may be dropped and fetched again. The entry must not be known to be
+ * committed, and there must be other voters, because a single voter has committed everything that it has stored.
  */
 export function mayDrop(
   index: Index,
@@ -78,9 +78,9 @@ export function incarnationAfter(before: number, now: number): number {
 }
 
 /**
- * The stored promises that are still valid at a start. If the last process ran a version that does not maintain them, the
- * member's entry about itself is outdated, and would make an intact disk look like an older copy. That entry is then dropped,
- * and the member's term and log are used instead.
+ * Returns the stored `KnownPast` records that are still valid at a start. If the last process ran a version that does
+ * not maintain them, the member's record about itself is outdated, and would make an intact disk look like an older
+ * copy. That record is then dropped, and the member's term and log are used instead.
  */
 export function pastsAtStart(stored: {
   readonly pasts: readonly KnownPast[];
@@ -92,7 +92,9 @@ export function pastsAtStart(stored: {
   return pastsKeptBy === incarnation ? pasts : pasts.filter(({ id }) => id !== identity?.nodeId);
 }
 
-/** A directory permanently belongs to one controller of one cluster. */
+/**
+ * Throws if `given` differs from the stored identity. A directory permanently belongs to one controller of one cluster.
+ */
 export function refuseOther(held: Identity | null, given: Identity): void {
   if (held === null) return;
   if (held.clusterName !== given.clusterName || held.clusterId !== given.clusterId) {

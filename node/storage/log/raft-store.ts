@@ -1,7 +1,8 @@
 /**
- * raft.db: the log and the promises of this member. Every write is one transaction with one sync (`synchronous=FULL`), and is
- * durable when the call returns. docs/performance.md has the measurements that show why it runs on the main thread. On a slow
- * disk the member uses `background` instead, which leaves the sync to another thread.
+ * raft.db stores the log and the hard state of this member. Every write is one transaction with one sync
+ * (`synchronous=FULL`), and is durable when the call returns. docs/performance.md has the measurements that show why it
+ * runs on the main thread. On a slow disk the member uses `background` instead, which leaves the sync to another
+ * thread.
  */
 
 import { closeSync, fdatasync, openSync } from 'node:fs';
@@ -30,9 +31,9 @@ import {
 import { type Notes, StateRows, type StateValue } from './state-rows.js';
 
 export interface RaftStoreOptions {
-  /** Give the write-ahead log its full size at once: see `layOutLog` in database.ts. */
+  /** Whether to preallocate the write-ahead log. See `layOutLog` in database.ts. */
   readonly layOutLog?: boolean;
-  /** The time of day in milliseconds since 1970; without it, incarnations are counted up by one. */
+  /** Returns the time in milliseconds since 1970. Without it, each incarnation is the previous one plus one. */
   readonly now?: () => number;
 }
 
@@ -52,7 +53,7 @@ export interface InstallCommit extends PersistBatch {
   readonly point: CompactionPoint;
   readonly pending: PendingInstall;
   readonly identity?: Identity;
-  /** Clears an earlier removal, because a recovery continues with this controller. */
+  /** Clears the mark of an earlier removal. Set when the cluster is recovered from this controller. */
   readonly endsRemoval?: boolean;
 }
 
@@ -92,7 +93,7 @@ export class SqliteRaftStore implements RaftStore {
   };
   #notes: Notes;
   readonly #now: () => number;
-  /** Undefined until `noteOrigin`. */
+  /** The current write mark. Undefined until `noteOrigin` is called. */
   #mark: { readonly file: WriteMark; readonly stored: StoredMark; readonly at: number } | undefined;
 
   constructor(path: string, options: RaftStoreOptions = {}) {
@@ -238,7 +239,7 @@ export class SqliteRaftStore implements RaftStore {
     return isCopied(this.#path, this.#state.get('origin'), this.#state.get('writeMark'));
   }
 
-  /** Stores the identity of this file, for the next check. */
+  /** Stores the identity of this file and a new write mark, so that `isCopy` can detect a copy at the next start. */
   noteOrigin(): void {
     const origin = originOf(this.#path);
     const file = new WriteMark(dirname(this.#path));
@@ -261,7 +262,7 @@ export class SqliteRaftStore implements RaftStore {
     try {
       this.#write(() => this.#state.put('notes', this.#notes));
     } catch (error) {
-      // A full disk raises its own alarm, and the notes remain in memory while this process runs.
+      // Ignore a full disk. It raises its own alarm, and the notes remain in memory while this process runs.
       if (!(error instanceof QuorateError && error.code === 'storage-full')) throw error;
     }
   }
@@ -371,8 +372,8 @@ export class SqliteRaftStore implements RaftStore {
   }
 
   /**
-   * Commits the change to a standalone controller, which ends the promises as a member. The model's meta keeps the term, so
-   * that a later log continues above it.
+   * Commits the change to a standalone controller, which deletes the log and the Raft state. The model's meta keeps the
+   * term, so that a later log continues with a higher one.
    */
   commitStandalone({ identity, pending }: StandaloneCommit): void {
     refuseOther(this.#identity, identity);
@@ -405,13 +406,13 @@ export class SqliteRaftStore implements RaftStore {
     );
     this.#write(() => {
       this.#state.put('install', pending);
-      // The new model will contain entries up to here, so they must count as committed.
+      // Also store the commit index, because the entries that the new model contains must count as committed.
       this.#state.put('hardState', this.#hardState);
     });
     this.#commitUnwritten = false;
   }
 
-  /** The model has been replaced, so the install is done. */
+  /** Clears the pending install. Call this after the model file has been replaced. */
   finishInstall(): void {
     this.#write(() => this.#state.delete('install'));
   }
@@ -468,7 +469,10 @@ export class SqliteRaftStore implements RaftStore {
     for (const entry of entries) this.#statements.insert.run(...toRow(entry));
   }
 
-  /** With a write-ahead log, `NORMAL` differs from `FULL` only by the sync of that log after each commit. */
+  /**
+   * Runs `work` without syncing its commits. In WAL mode, `NORMAL` differs from `FULL` only in that it does not sync
+   * the write-ahead log after each commit.
+   */
   #withoutSync<Result>(work: () => Result): Result {
     this.#database.pragma('synchronous = NORMAL');
     try {
@@ -483,8 +487,8 @@ export class SqliteRaftStore implements RaftStore {
     try {
       await promisify(fdatasync)(this.#logFile);
     } catch (cause) {
-      // Do not report `storage-full`, because the write would be retried. After a failed sync, the kernel may have discarded
-      // the pages.
+      // Do not report `storage-full`, because the caller would retry the write. A retry is unsafe: after a failed sync,
+      // the kernel may have discarded the dirty pages.
       throw new QuorateError('disk-failed', `${this.#path} could not be synced: ${String(cause)}.`, { cause });
     }
     if (this.#database.open) mark?.file.follow(mark.stored);

@@ -7,15 +7,15 @@ import type { Connection } from '../database.js';
 
 const indexSchema = z.int().min(0);
 
-/** Facts that a controller must remember across restarts, besides its promises as a member. */
+/** Facts that a controller must remember across restarts, in addition to its Raft state. */
 const notesSchema = z.object({
-  /** A blank controller promised to found the cluster with this id. */
+  /** The id of the cluster that this blank controller has promised to found. */
   promisedPlan: z.string().optional(),
   /** The evidence that a blank controller has seen of an earlier cluster with the same name. */
   earlierCluster: z.string().optional(),
   /** The id of the timeline in which the directory was last found to be a copy. */
   copiedIn: z.string().optional(),
-  /** The member voted or acknowledged before it learned that it had lost part of its past. */
+  /** Set if the member voted or acknowledged entries before it learned that it had lost data. */
   promisedAfterLoss: z.literal(true).optional(),
   /** The alarm of the last comparison, if the members' models differed. */
   modelsDiffer: z.object({ message: z.string(), remedy: z.string() }).optional(),
@@ -35,7 +35,7 @@ export const stateSchemas = {
   removed: z.object({ by: z.string(), index: indexSchema, leftBehindBy: timelineSchema.optional() }),
   /** The required log end: the end of a log that this member may have acknowledged, but no longer holds. */
   debt: z.object({ index: indexSchema, term: indexSchema }),
-  /** The record of the members' promises: see `KnownPast`. */
+  /** The last known votes and acknowledgements of each member. See `KnownPast`. */
   pasts: z.array(
     z.object({
       id: z.string(),
@@ -57,7 +57,7 @@ export const stateSchemas = {
   /** See `write-mark.ts`. */
   writeMark: z.object({ count: indexSchema, bornAt: z.string().optional() }),
   notes: notesSchema,
-  /** The reason why the directory was taken out of service; it may not be served again. */
+  /** The reason why the directory was taken out of service. While this is set, a controller refuses to start on it. */
   damaged: z.object({ sentence: z.string() }),
   /** Set on a standalone controller, which has no log. Absent in a cluster. */
   standalone: z.literal(true),

@@ -1,16 +1,18 @@
 /**
- * Replaces model and log together, so that a crash at any moment leaves either the old pair or the new one:
- *  1. the new model is in the folder `staging`, complete, verified and synced;
- *  2. one transaction of raft.db moves the beginning of the log to the file's position and notes the file as `install`:
- *     this is the commit;
- *  3. the file replaces model.db;
- *  4. the note is removed.
- * A crash before step 2 changes nothing. After step 2, the next opening finds the note and repeats steps 3 and 4, which have
- * the same result the second time. The write-ahead log of model.db is deleted first, so that SQLite can never read it
- * together with the new database. Its contents are not needed, since the commit has abandoned the old model.
+ * Replaces the model and the log together, so that a crash at any moment leaves either the old pair or the new one:
+ * 1. The new model is written to the folder `staging`, verified and synced.
+ * 2. One transaction in raft.db moves the beginning of the log to the file's position, and records the file in the row
+ *    `install`. This is the commit point.
+ * 3. The file replaces model.db.
+ * 4. The row `install` is deleted.
  *
- * Some exchanges replace the model alone: a restore, and a snapshot for a member whose log reaches further. Step 2 then only
- * notes the file. Until then the model stays just before the entry that it could not apply, and the log still holds that entry.
+ * A crash before step 2 changes nothing. After a later crash, the next process that opens the directory finds the row,
+ * and repeats steps 3 and 4, which are idempotent. Step 3 first deletes the write-ahead log of model.db, so that SQLite
+ * can never apply it to the new database. Its contents are not needed, because the commit has abandoned the old model.
+ *
+ * Two operations replace only the model: a restore, and the adoption of a snapshot by a member whose log extends beyond
+ * it. Step 2 then only records the file. Until that commit, the model stays just before the entry that it could not
+ * apply, and the log still contains that entry.
  */
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -30,12 +32,14 @@ export const initialName = 'initial.db';
 /** The copy of the model that a migration or rollback prepares. */
 export const modeName = 'mode.db';
 /**
- * Path of a restored model, as recorded in the note of an install. It is outside the folder `staging`, because receiving a
- * snapshot may empty that folder.
+ * Path of a restored model relative to the folder `staging`, as recorded in the row `install`. It is outside that
+ * folder, because receiving a snapshot may empty the folder.
  */
 export const restoredName = join('..', restoreFolderName, 'restored.db');
 
-/** Step 3. Both files are closed. Does nothing if the step was done before. */
+/**
+ * Replaces the model file with the staged file (step 3). Both must be closed. Does nothing if the step is already done.
+ */
 export function replaceModel(staged: string, model: string): void {
   if (!existsSync(staged)) return;
   for (const suffix of sideFiles) rmSync(model + suffix, { force: true });
@@ -44,7 +48,10 @@ export function replaceModel(staged: string, model: string): void {
   syncFolder(dirname(staged));
 }
 
-/** Checks whether the present model is the one in the note. */
+/**
+ * Throws `damaged` if the model has not reached the index of the pending install, which means that the staged file was
+ * lost.
+ */
 export function checkInstalled(
   pending: { readonly index: number; readonly term: number },
   meta: ModelMeta | undefined,
@@ -68,7 +75,7 @@ export function initialMeta(state: InitialState): ModelMeta {
   });
 }
 
-/** The first records of a new history, beside its entities. */
+/** Returns the initial records of a new history: its predecessors, its members, and the operation that began it. */
 export function initialRecords({ members = [], predecessors = [], operation }: InitialState) {
   return [
     ...predecessors.map((clusterId) => ({ bucket: 'predecessor', key: clusterId, value: {} }) as const),
@@ -79,7 +86,10 @@ export function initialRecords({ members = [], predecessors = [], operation }: I
   ];
 }
 
-/** Writes the first model of a new history into the staging folder: no entities, but cluster, timeline and members. */
+/**
+ * Writes the first model of a new history into the staging folder. It has a cluster id, a timeline and members, but no
+ * entities.
+ */
 export function writeInitialModel(
   folder: string,
   state: InitialState,

@@ -19,7 +19,10 @@ import { metaOf } from '../snapshots/inspect.js';
 import type { CompactionPoint, Identity, ModeChange } from '../types.js';
 import { recordTransition } from './record-transition.js';
 
-/** @throws QuorateError `ambiguous-state` if there is nothing to change, or the change was already made. */
+/**
+ * Checks that the mode can be changed, and returns the current meta and identity.
+ * @throws QuorateError `ambiguous-state` if the controller is blank, is already in that mode, or is not the only member
+ */
 export function modeBefore(
   meta: ModelMeta | undefined,
   identity: Identity | null,
@@ -43,7 +46,7 @@ export function metaAfter(before: ModelMeta, change: ModeChange): ModelMeta {
     () => `${change.indexType} indexes cannot continue after ${change.index}`,
   );
   const begun = continueTimeline(before, { ...change, clusterId: before.clusterId }, before.position.index);
-  // Writes stay paused, because the operation goes on and ends the pause itself.
+  // Writes stay paused, because the operation is still running and ends the pause in a later step.
   return before.writesPausedBy === undefined ? begun : { ...begun, writesPausedBy: before.writesPausedBy };
 }
 
@@ -58,7 +61,7 @@ export function logAfter({ index, term, timeline }: ModeChange): {
   return { point: { index, term, timeline }, hardState: { term, vote: '', commit: index } };
 }
 
-/** Changes a copy of the model, and syncs it. */
+/** Applies the change of mode to a copy of the model, and syncs the copy. */
 export function rewriteCopy(path: string, change: ModeChange, nodeId: string): void {
   const copy = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
   try {

@@ -1,11 +1,11 @@
 /**
- * Recovers a cluster from one directory: `recovered-model.ts` changes the model, and this file does the steps on disk. A crash
- * at any moment leaves the directory either unchanged or recovered.
- *  1. a snapshot of the model is written to `backups`: the state before, without entries above the known commit index;
- *  2. all entries of the log, including those above the commit index, are applied to a copy of the model in `staging`. The
- *     model itself must not change: if the recovery is given up now, a leader might still replace these entries;
- *  3. the new timeline begins in the copy, which is then closed and synced;
- *  4. the copy and an empty log replace model and log, by the single commit of `install.ts`.
+ * Recovers a cluster from one directory. `recovered-model.ts` changes the model, and this file does the work on disk. A
+ * crash at any moment leaves the directory either unchanged or recovered.
+ * 1. A snapshot of the current model is written to `backups`. It has no entries above the known commit index.
+ * 2. All entries of the log, including those above the commit index, are applied to a copy of the model in `staging`.
+ *    The model itself must not change: if the recovery is abandoned now, a leader might still replace these entries.
+ * 3. The new timeline begins in the copy, which is then closed and synced.
+ * 4. The copy and an empty log replace the model and the log in a single commit (see `install.ts`).
  */
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,9 @@ import { makeRestoredModel } from './restored-model.js';
 
 export const recoveredName = 'recovered.db';
 
-/** Steps 2 and 3. `source`: a closed SQLite file with the model. */
+/**
+ * Writes the recovered model into `folder` (steps 2 and 3). `source` is a closed SQLite file that contains the model.
+ */
 export async function writeRecoveredModel(
   folder: string,
   source: string,
@@ -69,7 +71,8 @@ export async function writeRecoveredModel(
   } finally {
     model.close();
   }
-  // Moving the file would leave its write-ahead log behind.
+  // The side files must be empty, because only the database file is moved, and data in its write-ahead log would be
+  // lost.
   if (sideFiles.some((suffix) => sizeOf(path + suffix) > 0))
     throw new QuorateError('storage-full', `The write-ahead log of ${path} could not be checkpointed.`);
   for (const suffix of sideFiles) await fs.rm(path + suffix, { force: true });

@@ -1,7 +1,7 @@
 /**
- * Makes a survivor's model for recovery: applies all entries of its log to a copy of the model, including those above the
- * commit index, and then begins a new timeline. It works on any store; the caller decides where the copy lies, and how it
- * replaces the model.
+ * Builds the recovered model of a surviving member: applies all entries of its log to a copy of the model, including
+ * those above the commit index, and then begins a new timeline. It works on any store. The caller decides where the
+ * copy is stored, and how it replaces the model.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position, Timeline } from '../../../messaging/position.js';
@@ -19,13 +19,13 @@ export interface RecoverRequest {
   readonly nodeId: NodeId;
   /** The new timeline, with a higher epoch than the model's. */
   readonly timeline: Timeline;
-  /** Other controllers to leave behind, besides the members known from model and log. */
+  /** Further controllers to mark as removed, in addition to the members that the model and the log list. */
   readonly leftBehind: readonly NodeId[];
   /** The operator has confirmed the recovery although this controller was removed, because it holds the newest data. */
   readonly fromRemoved?: boolean;
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** The record with which the new history begins; see `recoverModel`. */
+  /** Builds the operation record that documents the recovery. See `recoverModel`. */
   readonly record?: (begun: Begun) => Operation;
   /** The file staged for a restore. If the log contains a restore that was not carried out yet, it is done now. */
   readonly stagedRestore?: ChunkSource | null;
@@ -36,12 +36,12 @@ export interface RecoverRequest {
 export interface Begun {
   /** First position of the new history. */
   readonly position: Position;
-  /** Snapshot of the state before. */
+  /** Path of the snapshot of the model before the recovery. */
   readonly backup: string;
   readonly uncommittedKept: number;
 }
 
-/** Steps in their order. */
+/** The steps of a recovery, in order. */
 export const recoverSteps = ['backup', 'copy', 'apply', 'begin', 'commit', 'exchange', 'done'] as const;
 export type RecoverStep = (typeof recoverSteps)[number];
 
@@ -49,9 +49,9 @@ export interface Recovered {
   readonly meta: ModelMeta;
   /** Index of the last entry in the old log, or the index of the model if the log was empty. */
   readonly lastIndex: Index;
-  /** Entries that were kept although they were not known to be committed. */
+  /** Number of entries that were kept although they were not known to be committed. */
   readonly uncommittedKept: number;
-  /** Snapshot of the old model. */
+  /** Path of the snapshot of the model before the recovery. */
   readonly backup: string;
 }
 
@@ -66,13 +66,14 @@ export interface RecoveryCopy {
   pause(): Promise<void>;
 }
 
-/** Entries that are applied in one transaction. */
+/** Maximum number of entries that are applied in one transaction. */
 const batchMax = 500;
 const batchBytesMax = 4 << 20;
 
 /**
- * Repeats the refusals of the start-up table for an open directory. @throws QuorateError `removed`, `not-a-member`,
- * `damaged`: the cluster cannot be recovered from this directory.
+ * Throws if the cluster cannot be recovered from this directory. It repeats the checks of the start-up table
+ * (`decideStart`) for a directory that is already open.
+ * @throws QuorateError `removed`, `not-a-member`, `damaged`
  */
 export function refuseRecovery(
   meta: ModelMeta | undefined,
@@ -81,7 +82,8 @@ export function refuseRecovery(
 ): asserts meta is ModelMeta {
   const mark = raft.removedMark();
   const isRemoved = mark !== null || meta?.configuration.removed.includes(nodeId) === true;
-  // An earlier recovery left this directory behind, and another history has replaced it.
+  // `fromRemoved` does not apply to a member that an earlier recovery left behind, because another history has replaced
+  // its data.
   if (isRemoved && (!fromRemoved || mark?.leftBehindBy !== undefined))
     throw new QuorateError('removed', `${nodeId} was removed from its cluster; what it holds may be old.`);
   if (meta === undefined || meta.position.indexType !== 'raft')
@@ -108,7 +110,7 @@ export async function recoverCopy(
   const seen = await applyAll(copy);
   request.onStep?.('apply');
   const model = copy.model();
-  // A restore in the log has begun a timeline of its own, so the new epoch must be higher.
+  // A restore in the log may have begun a timeline of its own, and the new epoch must be higher than that one too.
   const epoch = Math.max(request.timeline.epoch, (model.meta()?.position.timeline.epoch ?? 0) + 1);
   return recoverModel(model, {
     ...request,
@@ -120,8 +122,9 @@ export async function recoverCopy(
 }
 
 /**
- * The state of the new log: it is empty, and in a term in which only this member has been the leader. The records of promises
- * are discarded with the old log, because they may refer to generations that the new log assigns again.
+ * Returns the state of the new log, which is empty, and in a term in which only this member has been the leader. The
+ * `KnownPast` records are discarded with the old log, because they may refer to generations that the new log assigns
+ * again.
  */
 export function logAfterRecovery({ position, term }: ModelMeta): {
   readonly point: CompactionPoint;
@@ -134,7 +137,10 @@ export function logAfterRecovery({ position, term }: ModelMeta): {
   };
 }
 
-/** Applies all entries after the model's position; returns every controller that was a member on the way. */
+/**
+ * Applies all entries after the model's position. Returns the ids of all members that appear in these entries or in the
+ * resulting configurations.
+ */
 async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
   const { raft } = copy;
   const seen = new Set<NodeId>();

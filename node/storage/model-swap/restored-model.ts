@@ -1,6 +1,7 @@
 /**
- * Makes a new model from a snapshot: the entities of the file, with the meta and records that the caller gives. The new
- * model is complete and synced before anything is exchanged. This runs in a thread, because it copies everything.
+ * Builds a new model from the entities of a snapshot, and from the meta and records that the caller provides. The new
+ * model is complete and synced before it replaces anything. This runs in a worker thread, because it copies the whole
+ * file.
  */
 import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -33,7 +34,7 @@ export interface RecordRow {
   readonly value: string;
 }
 
-/** Throws `snapshot-invalid` if the file does not match `sha256`, and `storage-full`. */
+/** Throws `snapshot-invalid` if the file does not match `sha256`, or `storage-full` if the disk is full. */
 export function makeRestoredModel(model: RestoredModel): void {
   const { source, sha256, target } = model;
   const folder = dirname(target);

@@ -1,8 +1,8 @@
 /**
- * The checksum of a snapshot's contents, independent of how SQLite arranges them on pages. It covers the rows of each table
- * in the order of their keys, with the type and length before each value, so that different contents never give the same
- * input. It shows whether a file still has the contents that were written. To compare two members use `modelHash`, which
- * does not depend on texts or versions.
+ * The checksum of a snapshot's contents, independent of how SQLite arranges them on pages. It covers the rows of each
+ * table in the order of their keys. Each value is prefixed with its type and length, so that different contents never
+ * produce the same hash input. The checksum shows whether a file still has the contents that were written. To compare
+ * two members, use `modelHash`, which does not depend on how values are serialised, or on the version that wrote them.
  */
 import { createHash, type Hash } from 'node:crypto';
 import { type Connection, hasColumn } from '../database.js';
@@ -30,7 +30,8 @@ export function hashContents(database: Connection): string {
     for (const row of database.prepare<[], unknown[]>(query).raw().iterate()) rows.add(row);
     rows.flush();
   }
-  // Hash this later column only where it has values, so that a file without them has the same checksum in every version.
+  // `part_of` is an added column. Hash only its non-null values, so that a file without any has the same checksum in
+  // every version.
   if (hasColumn(database, 'journal', 'part_of')) {
     const parts = database.prepare<[], unknown[]>(
       'SELECT idx, part_of FROM journal WHERE part_of IS NOT NULL ORDER BY idx',

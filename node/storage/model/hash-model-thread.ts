@@ -7,14 +7,14 @@ import { openReadOnly } from '../database.js';
 import { cell, command, type HashJob, type HashMessage, type ModelHash, readyMaxMs } from './hash-model.js';
 import { readerOf } from './model-store.js';
 
-// Both threads come from one build, so the data has the type that `hash-model.ts` sent.
+// The cast is safe, because both threads come from the same build.
 const { modelPath, shared } = workerData as HashJob;
 
 function hash(): ModelHash {
   const database = openReadOnly(modelPath);
   try {
     const model = readerOf(database);
-    // This opens the write-ahead log too, so that beginning the transaction later takes almost no time.
+    // This first read also opens the write-ahead log, so that beginning the transaction later takes almost no time.
     model.meta();
     say({ type: 'ready' });
     Atomics.wait(shared, cell.command, command.wait, readyMaxMs);

@@ -1,11 +1,11 @@
 /**
- * Hashes the model at its exact position when `begin` is called, while the model goes on changing.
+ * Hashes the model at the exact position that it has when `begin` is called, while writes continue.
  *
- * Hashing reads the whole model, which takes seconds, so a thread does it in one read transaction of its own connection.
- * That transaction must begin before the next entry is applied. The thread is therefore prepared beforehand; then the main
- * thread tells it to begin and waits for its confirmation. That takes a fraction of a millisecond, and at most `beginMaxMs`,
- * so that no heartbeat is missed. (Hashing in slices on the main thread would need no thread, but would use all of the main
- * thread's time.)
+ * Hashing reads the whole model, which takes seconds, so a thread does it in one read transaction on its own
+ * connection. That transaction must begin before the next entry is applied. The thread is therefore started in advance.
+ * The main thread then signals it to begin, and blocks until it confirms. The wait usually takes a fraction of a
+ * millisecond, and is limited to `beginMaxMs`, so that no heartbeat is missed. (Hashing in slices on the main thread
+ * would need no thread, but would use all of the main thread's time.)
  */
 import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
@@ -33,7 +33,7 @@ const beginMaxMs = 25;
 /** A prepared thread ends after this time without a signal. */
 export const readyMaxMs = 15_000;
 
-/** Cells of the memory that both threads share. */
+/** Indexes into the array that both threads share. */
 export const cell = { command: 0, begun: 1 } as const;
 export const command = { wait: 0, begin: 1, abandon: 2 } as const;
 
@@ -46,7 +46,10 @@ export type HashMessage =
   | { readonly type: 'hashed'; readonly hash: ModelHash }
   | { readonly type: 'failed'; readonly error: WireError };
 
-/** Resolves when the thread has the model open. `signal` makes the thread give up within one page of the model. */
+/**
+ * Starts the hashing thread, and resolves when it has opened the model. If `signal` is aborted, the thread stops before
+ * it reads the next page.
+ */
 export function prepareInThread(modelPath: string, signal: AbortSignal): Promise<PreparedHash> {
   if (signal.aborted) return Promise.reject(new QuorateError('timeout', 'The controller is stopping.'));
   const shared = new Int32Array(new SharedArrayBuffer(8));
@@ -77,7 +80,7 @@ function tell(shared: Int32Array, what: keyof typeof command): void {
 function begin(shared: Int32Array): boolean {
   tell(shared, 'begin');
   const hasBegun = Atomics.wait(shared, cell.begun, 0, beginMaxMs) !== 'timed-out';
-  // The thread began too late, so the position of its transaction is unknown.
+  // If the thread did not confirm in time, the position of its transaction is unknown, so abandon the hash.
   if (!hasBegun) tell(shared, 'abandon');
   return hasBegun;
 }

@@ -1,7 +1,7 @@
 /**
- * model.db: the state machine's data, with its position in the same transaction. After a crash it may be behind raft.db, and
- * the log then brings it up to date: with `synchronous=NORMAL`, it is synced only at a checkpoint of the write-ahead log,
- * and by `makeDurable`.
+ * model.db stores the state machine's data, and writes its position in the same transaction. It uses
+ * `synchronous=NORMAL`, so it is synced only at a checkpoint of the write-ahead log, and by `makeDurable`. After a
+ * crash it may therefore be behind raft.db, and the missing entries are applied again from the log.
  */
 import { promises as fs } from 'node:fs';
 import { dirname } from 'node:path';
@@ -30,7 +30,7 @@ import { RequestIndex } from './request-index.js';
 
 const modelOptions = { synchronous: 'NORMAL' } as const;
 
-/** Maximum number of rows in one SQLite transaction. `commit` can end the transaction earlier. */
+/** Number of journal rows after which the open SQLite transaction is committed automatically. */
 const gatheredRowsMax = 2_000;
 
 interface JournalColumns {
@@ -57,19 +57,21 @@ function parse<Value>(text: string): Value {
 const parseEntity = (body: string) => parse<Entity>(body);
 
 export class SqliteModelStore implements SelfDurableModelStore {
-  /** Called with damage that was found, before the error is thrown. */
+  /** Called when damage is detected, before the error is thrown. */
   onDamage: ((error: QuorateError) => void) | undefined;
   readonly #path: string;
   #database: Connection;
   #statements: ReturnType<typeof prepare>;
   #meta: ModelMeta | undefined;
-  /** Every batch changes the meta, and only the last one before a commit is written. */
+  /**
+   * Whether `#meta` still has to be written. Every batch changes the meta, but it is written only once, at the commit.
+   */
   #isMetaUnwritten = false;
   #counts: Map<string, number>;
   #requests = new RequestIndex([]);
   /** Kinds whose entities have ever had references. For all other kinds, the table of references is not searched. */
   #referring: Set<string>;
-  /** JSON of the entity written last, which the journal stores too. */
+  /** The entity that was written last, and its JSON. It is cached because the journal row needs the same JSON. */
   #lastEntity: Entity | undefined;
   #lastBody = '';
   /** Whether each commit is synced. */
@@ -255,9 +257,10 @@ export class SqliteModelStore implements SelfDurableModelStore {
   // ----------------------------------------------------------------------------------------------------- transactions
 
   /**
-   * One SQLite transaction collects many batches, so that a page that several batches change is written only once. A crash
-   * loses the uncommitted batches, and they are applied again from the log. If `work` throws, they are lost too. That is rare,
-   * and a savepoint for each batch would copy every page that the batch touches.
+   * Runs `work` in the open SQLite transaction, which spans many batches, so that a page that several batches change is
+   * written only once. A crash loses the uncommitted batches, and they are applied again from the log. They are also
+   * lost if `work` throws. That is acceptable because it is rare, and a savepoint for each batch would copy every page
+   * that the batch touches.
    */
   transaction<Result>(work: () => Result): Result {
     if (this.#working) throw new Error('transactions of the model are not nested');
@@ -331,9 +334,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
     return sizeOf(this.#path) + sizeOf(`${this.#path}-wal`);
   }
 
-  /** Replaces the file: `exchange` runs while the database is closed. */
+  /** Closes the database, runs `exchange` to replace its file, and opens the new file. */
   exchange(exchange: () => void): void {
-    // Gathered changes belong to the old model.
+    // Discard uncommitted changes, which belong to the old model.
     this.#rollBack();
     this.#database.close();
     exchange();
@@ -373,7 +376,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #reload(): void {
     this.#isMetaUnwritten = false;
     translate(this.#path, () => {
-      // The manifest of an installed snapshot describes the file, and not the changing model.
+      // An installed snapshot still contains its manifest, which becomes outdated as soon as the model changes.
       this.#database.exec('DROP TABLE IF EXISTS manifest');
       this.#meta = metaOf(this.#database);
       this.#counts = new Map(this.#statements.counts.all());

@@ -6,7 +6,7 @@
 
 const mebibytesMin = 4;
 const mebibytesMax = 64;
-/** Entities whose index entries fill one mebibyte. */
+/** Number of entities whose index entries fill one mebibyte. */
 const entitiesPerMebibyte = 12_000;
 
 export function cacheKibibytesFor(entities: number): number {

@@ -7,12 +7,18 @@
 import { randomInt } from 'node:crypto';
 import type { Index } from '../../raft/types.js';
 
-/** Ids in one table. A journal usually has fewer rows (`journalIndexesMax`), so a search looks into two tables at most. */
+/**
+ * Maximum number of ids in one table. A journal usually has fewer rows (`journalIndexesMax`), so a lookup searches at
+ * most two tables.
+ */
 export const tableIdsMax = 2 ** 17;
 /** Each table stays at least half empty, which keeps searches short. */
 const slots = 2 * tableIdsMax;
 
-/** Open addressing. A slot is two numbers: the hash of an id, or 0 if the slot is free, and the index of its row. */
+/**
+ * A hash table with open addressing. Each slot has two numbers: the hash of an id (0 if the slot is free), and the
+ * index of its row.
+ */
 class Table {
   readonly #numbers = new Float64Array(2 * slots);
   size = 0;
@@ -37,16 +43,16 @@ class Table {
 }
 
 export class RequestIndex {
-  /** Differs between processes, so that no client can choose ids that collide. */
+  /** A random seed for each process, so that no client can choose ids that collide. */
   readonly #seed = randomInt(2 ** 31);
-  /** The newest first. */
+  /** The tables, newest first. */
   #tables: Table[] = [];
 
   constructor(rows: Iterable<readonly [requestId: string, index: Index]>) {
     for (const [requestId, index] of rows) this.add(requestId, index);
   }
 
-  /** The first row that `read` returns for a candidate. */
+  /** Calls `read` with each candidate index for the request id, and returns the first row that it finds. */
   find<Row>(requestId: string, read: (index: Index) => Row | undefined): Row | undefined {
     const hash = this.#hashOf(requestId);
     for (const table of this.#tables) {
@@ -66,7 +72,7 @@ export class RequestIndex {
     this.#tables = this.#tables.filter(({ indexMax }) => indexMax > index);
   }
 
-  /** FNV-1a, from 1 to 2^30. */
+  /** Computes a seeded FNV-1a hash in the range 1 to 2^30. */
   #hashOf(requestId: string): number {
     let hash = this.#seed;
     for (let at = 0; at < requestId.length; at += 1) hash = Math.imul(hash ^ requestId.charCodeAt(at), 0x01000193);

@@ -13,14 +13,14 @@ type Given<J extends Job> = Parameters<FolderJobs[J]> extends [string, ...infer 
 type Result<J extends Job> = Awaited<ReturnType<FolderJobs[J]>>;
 
 /**
- * Time without progress after which the folder counts as hanging. It is extended by the same time for each `bytesPerPatience`
- * of data.
+ * Time without progress after which the folder counts as hung. The limit is extended by the same time for every
+ * `bytesPerPatience` bytes that the next step handles.
  */
 const defaultPatienceMs = 5_000;
 const bytesPerPatience = 4 << 20;
 /**
- * Factor for the time limit while the process starts. The start does not depend on the folder, but may be slow on a busy
- * machine.
+ * The time limit is multiplied by this factor while the child process starts. The start does not depend on the folder,
+ * but may be slow on a busy machine.
  */
 const startPatience = 12;
 /** The time limit is counted in timer ticks, so that a pause of the controller itself barely counts against it. */
@@ -43,7 +43,7 @@ export class BackupFolder {
 
   /** Runs the jobs one after the other. Rejects with the job's error, or with `disk-failed` if the folder hangs. */
   run<J extends Job>(job: J, ...given: Given<J>): Promise<Result<J>> {
-    // The process answers each job with its own result.
+    // The cast is safe, because the child process answers each job with that job's result type.
     return this.#turns.inTurn(() => this.#run([job, this.directory, ...given])) as Promise<Result<J>>;
   }
 
@@ -89,7 +89,7 @@ export class BackupFolder {
     const onExit = (): void =>
       reject(new QuorateError('process-ended', `the process that works in ${this.directory} has ended`));
     child.on('message', onMessage).on('exit', onExit).on('error', reject);
-    // A process that could not be started has no channel, and reports the error by itself.
+    // A process that could not be started has no IPC channel. It emits `error` instead, which rejects the promise.
     if (child.connected) child.send(request);
     return promise.finally(() => {
       clearInterval(ticking);

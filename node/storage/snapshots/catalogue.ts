@@ -26,7 +26,7 @@ export async function listSnapshots(folder: string, onEach?: () => void): Promis
   for (const { name, sizeBytes } of filesIn(folder)) {
     const path = join(folder, name);
     const read = manifestOf(path);
-    // A schedule may have deleted an old backup since the folder was read.
+    // Skip a file that has been deleted since the folder was read, for example by the backup schedule.
     if (read.manifest !== null || existsSync(path)) found.push({ path, name, sizeBytes, ...read });
     onEach?.();
     // Yield to the event loop, because reading each manifest takes about a millisecond.
@@ -46,7 +46,7 @@ function filesIn(folder: string): readonly { readonly name: string; readonly siz
     .slice(0, cataloguedMax);
 }
 
-/** A missing folder counts as empty. */
+/** Lists the names in a folder. A missing folder counts as empty. */
 export function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder);

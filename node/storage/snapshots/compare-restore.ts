@@ -1,7 +1,7 @@
 /**
- * The changes that restoring a snapshot makes: counted by kind, so that the operator sees them beforehand, and listed for
- * routers. Entities are compared by their bodies, because two timelines may use one version for different contents. Runs in the
- * worker thread.
+ * Computes the changes that restoring a snapshot makes: as counts by kind for the operator's preview, and as a list for
+ * routers. Entities are compared by their bodies, because the same version number may have different contents in two
+ * timelines. Runs in the worker thread.
  */
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';
@@ -25,8 +25,9 @@ const differenceQuery = `SELECT 'deleted', body FROM (${queries.removed})
   UNION ALL SELECT 'created', body FROM (${queries.added})`;
 
 /**
- * The changes that turn the model into the one at `path`. Null if they exceed the bounds of a difference, or if the model cannot be
- * read: a restore is a remedy for a damaged model, and must not depend on it.
+ * Returns the changes that turn the current model into the one at `path`. Returns null if they exceed
+ * `differenceEntitiesMax` or `differenceBytesMax`. It also returns null if the current model cannot be read, because a
+ * restore is the remedy for a damaged model, and must not depend on it.
  */
 export function differenceTo(modelPath: string, path: string): readonly EntityDifference[] | null {
   let database: ReturnType<typeof openReadOnly> | undefined;
@@ -51,7 +52,7 @@ export function differenceTo(modelPath: string, path: string): readonly EntityDi
 /** Maximum number of names for each kind and query, so that the answer fits into one message. */
 const namesMax = 100;
 
-/** Differences by kind, in order; kinds without a difference are left out. */
+/** Returns the differences, sorted by kind. Kinds without a difference are omitted. */
 export function compareRestore(modelPath: string, path: string): readonly KindDifference[] {
   const database = openReadOnly(modelPath);
   try {

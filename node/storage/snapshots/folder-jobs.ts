@@ -1,4 +1,7 @@
-/** The jobs of the process that works in a backup folder; see `backup-folder.ts`. Any call here may block for ever. */
+/**
+ * The jobs of the child process that accesses a backup folder (see `backup-folder.ts`). Any call here may block
+ * forever.
+ */
 import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toQuorateError, type WireError } from '../../../messaging/errors.js';
@@ -7,7 +10,10 @@ import { sizeOf, syncFolder } from '../directory/files.js';
 import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';
 
-/** Sent while a job runs. `bytes`: the amount of data that the next step handles in one call. */
+/**
+ * A message from the child process about the current job. In a progress message, `bytes` is the amount of data that the
+ * next step handles in one call.
+ */
 export type FolderMessage =
   | { readonly type: 'progress'; readonly bytes: number }
   | { readonly type: 'done'; readonly result: unknown }
@@ -18,7 +24,10 @@ const progress = (bytes = 0): void => send({ type: 'progress', bytes });
 const copyBytes = 1 << 20;
 
 export const folderJobs = {
-  /** Returns the file system of the folder and the names in it. Null if the folder is missing and `mayCreate` is false. */
+  /**
+   * Returns the device id of the folder and the names in it. Returns null if the folder is missing and `mayCreate` is
+   * false.
+   */
   look(folder: string, mayCreate: boolean): { readonly device: number; readonly names: readonly string[] } | null {
     if (mayCreate) makeDirectory(folder);
     const found = statSync(folder, { throwIfNoEntry: false });
@@ -34,7 +43,7 @@ export const folderJobs = {
       return { path, name, sizeBytes: sizeOf(path), ...manifestOf(path) };
     }),
 
-  /** Copies a file into the folder, where it gets its name only when it is complete and synced. */
+  /** Copies a file into the folder. The copy is renamed to `name` only when it is complete and synced. */
   put(folder: string, source: string, name: string): void {
     const unfinished = join(folder, `.${name}.unfinished`);
     try {
@@ -81,7 +90,7 @@ function copy(source: string, target: string): void {
 async function perform([job, ...given]: readonly [keyof FolderJobs, ...unknown[]]): Promise<void> {
   progress();
   try {
-    // Both processes come from one build, so the arguments fit the job.
+    // The cast is safe, because both processes come from the same build.
     send({ type: 'done', result: await (folderJobs[job] as (...given: unknown[]) => unknown)(...given) });
   } catch (error) {
     send({ type: 'failed', error: toQuorateError(error).toWire() });

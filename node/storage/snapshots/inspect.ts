@@ -1,11 +1,11 @@
 /**
- * Describes a snapshot file without a cluster: `quorate snapshot inspect` loads this module and no other part of the
+ * Inspects a snapshot file without a cluster. `quorate snapshot inspect` loads this module and no other part of the
  * controller.
  *
- * A snapshot is one SQLite file: a copy of the model, with a description in the table `manifest`. Two checksums protect it.
- * The SHA-256 of the file is for transfers, and cannot be inside the file. The checksum in the manifest covers the model's
- * contents in canonical form (`content-hash.ts`), so it stays the same when the file is copied or compacted. Together with
- * SQLite's integrity check and the manifest's own checksum it protects every byte that matters.
+ * A snapshot is one SQLite file: a copy of the model, with a description in the table `manifest`. Two checksums protect
+ * it. The SHA-256 of the file verifies transfers, and cannot be stored inside the file. The checksum in the manifest
+ * covers the model's contents in canonical form (`content-hash.ts`), so it stays the same when the file is copied or
+ * compacted. Together with SQLite's integrity check and the manifest's own checksum, it protects all data in the file.
  */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -34,7 +34,7 @@ const journalSpanSchema = z.object({
 /** Not strict, so that fields of a later version are kept. */
 const storedMetaSchema = z.looseObject({
   clusterId: z.string().min(1),
-  /** Absent in files written before recovery existed: then every log began with its only timeline. */
+  /** Absent in files from versions without recovery. In those versions, a log had only one timeline. */
   logTimeline: timelineSchema.optional(),
   position: positionSchema,
   term: z.int().min(0),
@@ -68,7 +68,7 @@ const manifestSchema = z.looseObject({
   clusterName: z.string(),
   createdAt: z.number(),
   createdBy: z.string(),
-  /** Absent in the first files. */
+  /** Absent in snapshots from the earliest versions. */
   origin: z.enum(snapshotOrigins).default('manual'),
   sequence: z.int().min(1).optional(),
   meta: modelMetaSchema,
@@ -94,8 +94,8 @@ export function countByKindOf(database: Connection): Readonly<Record<string, num
 }
 
 /**
- * Reads the whole file and makes every possible check. Throws `snapshot-invalid` with the fault, or `newer-schema`. Takes
- * seconds for a million entities, so a controller runs it in the worker thread. Errors call the file `name`.
+ * Reads the whole file and verifies it. Throws `snapshot-invalid` with the fault, or `newer-schema`. Error messages
+ * refer to the file as `name`. This takes seconds for a million entities, so a controller runs it in the worker thread.
  */
 export function inspectSnapshot(path: string, name = path): SnapshotFile {
   const found = statSync(path, { throwIfNoEntry: false });
@@ -113,7 +113,7 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
   } catch (error) {
     if (error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema'))
       throw error;
-    // These errors come from the machine, so the file must not be discarded as damaged.
+    // These errors are caused by the host, so they must not be reported as damage to the file.
     if (['too-many-files', 'out-of-memory'].includes(toQuorateError(error).code)) throw error;
     throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }

@@ -1,4 +1,6 @@
-/** The jobs of storage that read or write whole files. They block their thread: see `worker.ts`. */
+/**
+ * Storage jobs that read or write whole files. They block the calling thread, so they run in the worker (`worker.ts`).
+ */
 import { removeDatabase } from '../directory/files.js';
 import { checkModel } from '../model/check-model.js';
 import { rewriteCopy } from '../model-swap/mode-change.js';

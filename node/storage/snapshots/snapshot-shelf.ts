@@ -67,7 +67,7 @@ export class SnapshotShelf {
     const described = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin };
     const author = sequence === undefined ? described : { ...described, sequence };
     const copyTo = this.#lostModel();
-    // This may create the data directory again, which must stay private.
+    // If the data directory was deleted, this recreates it. `makeFolder` makes it accessible only to its owner.
     if (copyTo !== undefined) makeFolder(dirname(target));
     const file =
       copyTo === undefined
@@ -77,7 +77,7 @@ export class SnapshotShelf {
     return file;
   }
 
-  /** `spoilt`: checksum of a snapshot that must not be used again. */
+  /** See `Storage.snapshotForFollowers`. `spoilt` is the checksum of a snapshot that must not be used again. */
   async forFollowers(indexMin: Index, spoilt?: string): Promise<SnapshotFile> {
     const last = await this.#last?.catch(() => undefined);
     const isUsable = last !== undefined && last.sha256 !== spoilt && this.#isOfThisHistory(last);
@@ -92,7 +92,10 @@ export class SnapshotShelf {
     );
   }
 
-  /** Whether the snapshot belongs to the present timeline. After a migration, an older one would install another history. */
+  /**
+   * Whether the snapshot belongs to the current timeline. A snapshot from before a migration must not be reused,
+   * because a follower would install the old history.
+   */
   #isOfThisHistory({ manifest }: SnapshotFile): boolean {
     const position = this.#meta()?.position;
     return position !== undefined && comparable(manifest.meta.position, position);
@@ -122,7 +125,7 @@ export class SnapshotShelf {
   }
 }
 
-/** `20261121T073053Z`: without characters that some file systems refuse. */
+/** Formats a time for a file name, such as `20261121T073053Z`, without characters that some file systems reject. */
 function fileTime(at: number): string {
   return new Date(at).toISOString().replace(/[-:]|\.\d+/g, '');
 }

@@ -1,7 +1,7 @@
 /**
- * A snapshot that is being received: its bytes in one file, in order, and beside it a description of the complete file. Both
- * survive a restart, so that a transfer resumes where it stopped. The checksum detects bytes lost or damaged by a loss of
- * power.
+ * Stages a snapshot that is being received. Its bytes are appended to one file, and a second file holds the expected
+ * size and checksum. Both survive a restart, so that a transfer resumes where it stopped. The checksum detects bytes
+ * that were lost or damaged by a power loss.
  */
 import {
   closeSync,
@@ -25,7 +25,9 @@ const roomLeftBytes = 1 << 20;
 const metaName = 'incoming.json';
 const metaSchema = z.object({ sizeBytes: z.int().min(1), sha256: z.string() });
 
-/** Continues with the same file if the folder holds it; otherwise empties the folder and begins anew. */
+/**
+ * Resumes the transfer if the folder holds part of the same snapshot. Otherwise empties the folder and starts again.
+ */
 export function openStaging(
   folder: string,
   meta: StagingMeta,
@@ -49,7 +51,7 @@ function refuseWithoutRoom(folder: string, sizeBytes: number): void {
   throw new QuorateError('storage-full', `No room is left for a snapshot of ${sizeBytes} bytes in ${folder}.`);
 }
 
-/** The complete file in the folder. It may still be damaged. */
+/** Returns the staged file if all its bytes have arrived, or null. Its contents are not verified here. */
 export function stagedIn(folder: string): ChunkSource | null {
   const meta = readMeta(folder);
   const path = join(folder, incomingName);
@@ -62,7 +64,7 @@ function readMeta(folder: string): StagingMeta | undefined {
   try {
     return metaSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch {
-    return undefined; // torn by a crash: the transfer begins anew
+    return undefined; // A crash left the file incomplete, so the transfer starts again.
   }
 }
 
@@ -112,7 +114,7 @@ class FileStaging implements Staging {
     syncFile(this.#path);
     syncFolder(this.#folder);
     try {
-      // The path means nothing to the sender, and a damaged file is deleted anyway.
+      // Keep the path out of error messages: it means nothing to the sender, and a damaged file is deleted anyway.
       const file = await this.#inspect(this.#path, 'The received file');
       if (file.sha256 !== this.meta.sha256)
         throw new QuorateError('snapshot-invalid', 'The received snapshot does not match its checksum.');

@@ -1,6 +1,6 @@
 /**
- * The worker thread of storage reads and writes whole files, so that the main thread never waits for them. Jobs run one at a
- * time in the order of their calls; an idle thread ends.
+ * The storage worker thread reads and writes whole files, so that the main thread never blocks on them. Jobs run one at
+ * a time, in the order in which they were submitted. The thread is terminated after some time without a job.
  */
 
 import { once } from 'node:events';
@@ -45,7 +45,10 @@ export type JobOutcome =
 
 /** Bound on waiting jobs; more are refused with `overloaded`. */
 const jobsMax = 8;
-/** A restore is several jobs in a row, and starting a thread takes longer than most of them. */
+/**
+ * How long an idle thread is kept for reuse. A restore runs several jobs in a row, and starting a thread takes longer
+ * than most of them.
+ */
 const idleMaxMs = 10_000;
 
 export type JobRunner = (job: Job) => Promise<JobResult[Job['job']]>;
@@ -61,11 +64,14 @@ export class StorageWorker {
 
   /** Runs a job. Rejects with the job's error. */
   run<J extends Job>(job: J): Promise<JobResult[J['job']]> {
-    // The thread answers each job with its own result.
+    // The cast is safe, because the thread answers each job with that job's result type.
     return this.inTurn(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
   }
 
-  /** Queues work that uses its own thread with the jobs, so that it never runs at the same time as a job. */
+  /**
+   * Adds `work` to the job queue, so that it never runs at the same time as a job. Used for work that has its own
+   * thread.
+   */
   inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#waiting >= jobsMax)
       return Promise.reject(
@@ -108,10 +114,10 @@ async function runInThread(job: Job): Promise<JobResult[Job['job']]> {
   const thread = takeSpare() ?? new Worker(new URL('./worker-thread.js', import.meta.url));
   thread.ref();
   thread.postMessage(job);
-  // `once` rejects if the thread fails. Both threads come from one build, so the answer has this type.
+  // `once` rejects if the thread fails. The cast is safe, because both threads come from the same build.
   const [outcome] = (await once(thread, 'message')) as [JobOutcome];
   if (!outcome.ok) {
-    // A failed job may have left a file open.
+    // Do not reuse the thread, because a failed job may have left a file open.
     void thread.terminate();
     throw QuorateError.fromWire(outcome.error);
   }

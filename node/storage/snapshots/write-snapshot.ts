@@ -16,8 +16,8 @@ export type SnapshotAuthor = Pick<
 >;
 
 /**
- * Writes a snapshot: the file gets its name only when it is complete and synced. Never overwrites a file. `copyTo` copies the
- * model to a path.
+ * Writes a snapshot under a temporary name, and renames it when it is complete and synced. Never overwrites a file.
+ * `copyTo` copies the model to the given path.
  */
 export function writeSnapshot(copyTo: (path: string) => void, path: string, author: SnapshotAuthor): SnapshotFile {
   if (existsSync(path))
@@ -41,7 +41,7 @@ export function writeSnapshot(copyTo: (path: string) => void, path: string, auth
   }
 }
 
-/** Copies the model in one read transaction, so that the copy has one position, however long it takes. */
+/** Copies the model in one read transaction, so that the copy is consistent, however long the copying takes. */
 export function copyModel(modelPath: string, path: string): void {
   const source = openReadOnly(modelPath);
   try {
