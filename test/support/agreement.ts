@@ -1,4 +1,7 @@
-/** A property of health: a console that has heard a whole history gives the same verdict as a fresh `quorate status`. */
+/**
+ * Checks that a console which has received a whole sequence of statuses reports the same health as a fresh
+ * `quorate status`.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { factsOf } from '../../console/cli/commands/cluster/cluster-view.js';
 import { takeStatus } from '../../console/state/data/store.js';
@@ -7,7 +10,7 @@ import { silentAfterMs } from '../../messaging/health/limits.js';
 import type { NodeStatus } from '../../messaging/index.js';
 import { freshState } from '../ui/console/fixtures.js';
 
-/** Everything but durations, which only the console can know. */
+/** Returns the parts of the health that are compared. Durations are omitted, because only the console can know them. */
 function verdictOf({ level, sentence, reasons, takesWrites, failuresSurvived, ableVoters }: Health) {
   const headline = /^[A-Za-z]+( [A-Z]{2,})*/.exec(sentence)?.[0];
   const findings = reasons.map(({ code, node }) => `${code} ${node}`).sort((a, b) => (a < b ? -1 : 1));
@@ -19,8 +22,9 @@ function subsetsOf<Item>([first, ...rest]: readonly Item[]): readonly (readonly 
 }
 
 /**
- * Replays the statuses to a console. After each one, every possible set of controllers ends, and the others repeat their last
- * status until the ended ones count as silent. Returns the first disagreement; null if there is none.
+ * Replays the statuses to a console. After each status, it simulates every possible subset of controllers stopping,
+ * while the others repeat their last status until the stopped ones count as silent. Returns the first disagreement, or
+ * null if there is none.
  */
 export function firstDisagreement(recorded: readonly NodeStatus[]): object | null {
   let listener = freshState();

@@ -1,8 +1,10 @@
 /**
- * Loaded by AVA into the process of each test file, and ends it after its tests. A failed test may leave connections open, for
- * which the run would wait a minute per file. Everything that the test started ends with the process.
+ * AVA loads this into the process of each test file, to exit the process after its tests. Without it, connections that
+ * a failed test left open would delay the run by a minute per file. Everything that the tests started ends with the
+ * process.
  *
- * With QUORATE_TEST_COSTS=FILE it notes there what each test file cost: seconds of processor time, seconds, name.
+ * With QUORATE_TEST_COSTS=FILE, it appends one line for each test file to FILE: CPU seconds, elapsed seconds and the
+ * name.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import test, { registerCompletionHandler } from 'ava';

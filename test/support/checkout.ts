@@ -1,4 +1,4 @@
-/** Paths of the checkout, and of the programs that set-up provides. */
+/** Paths of the checkout, and of the programs that `npm run setup` provides. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
@@ -15,7 +15,7 @@ export type ToolName =
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */
 export const checkoutRoot: string = path.resolve(import.meta.dirname, '..', '..', '..');
 
-/** Path of a program that set-up found or unpacked; undefined if this machine has none. */
+/** Path of a program that `npm run setup` found or unpacked. Undefined if this machine does not have it. */
 export function findTool(name: ToolName): string | undefined {
   const file = path.join(checkoutRoot, '.tools', 'bin', name);
   return existsSync(file) ? file : undefined;

@@ -11,8 +11,8 @@ const refusedMaxMs = 60_000;
 const askAgainMs = 500;
 
 /**
- * Like `runQuorate`, for commands that end by themselves and do not read standard input. `cwd` changes the working directory
- * of the whole process meanwhile, so only serial tests may give it.
+ * Like `runQuorate`, for commands that exit on their own and do not read standard input. `cwd` changes the working
+ * directory of the whole process while the command runs, so only serial tests may set it.
  */
 export async function callQuorate(
   args: readonly string[],
@@ -34,7 +34,10 @@ export async function callQuorate(
   return { code, signal: null, ...written };
 }
 
-/** Runs a command that is expected to pass its checks, and repeats it while they refuse it, as they may on a busy machine. */
+/**
+ * Runs a command that is expected to pass its checks. Retries while a check refuses it, which can happen on a busy
+ * machine.
+ */
 export async function callWorkflow(...[args, options]: Parameters<typeof callQuorate>): Promise<FinishedProcess> {
   const deadline = performance.now() + refusedMaxMs;
   for (;;) {

@@ -1,4 +1,4 @@
-/** The cluster of `quorate/testing`, with what only the project's own end-to-end tests need. */
+/** Extends the test cluster of `quorate/testing` with helpers that only the project's own end-to-end tests need. */
 import { isDeepStrictEqual } from 'node:util';
 import { featureGateNames } from '../../messaging/feature-gates.js';
 import type { ApiClient, ApiParams, Entity, ModelChange, OperationView } from '../../messaging/index.js';
@@ -21,18 +21,18 @@ export { type ClusterOptions, type Launch, type Statuses, startOperation, type T
 export interface TestCluster {
   readonly name: string;
   readonly natsUrl: string;
-  /** The server that was started with the cluster. @throws if the test passed a running one. */
+  /** The NATS server that was started with the cluster. Throws if the test passed `natsUrl` instead. */
   readonly nats: NatsServer;
   readonly connection: NatsConnection;
   readonly api: ApiClient;
 
   node(id: string): TestProcess;
   router(id: string): TestProcess;
-  /** Starts another controller, which is blank and no member yet, and waits until it has announced itself. */
+  /** Starts a blank controller, which is not a member yet, and waits until it has announced itself. */
   startBlank(id: string): Promise<TestProcess>;
   startRouter(id: string): Promise<TestProcess>;
 
-  /** Signals for one controller or router, by id. */
+  /** These four methods send a signal to the controller or router with this id. */
   kill(id: string, signal?: NodeJS.Signals): Promise<void>;
   stop(id: string): Promise<void>;
   pause(id: string): void;
@@ -41,7 +41,7 @@ export interface TestCluster {
   restart(id: string, launch?: Launch): Promise<void>;
 
   statuses(): Statuses;
-  /** Waits until all running members name the same leader, and returns its id. */
+  /** Waits until all running members report the same leader, and returns its id. */
   leader(timeoutMs?: number): Promise<string>;
   /** Ids of the running members except the leader. */
   followers(): Promise<readonly string[]>;
@@ -59,10 +59,13 @@ export interface TestCluster {
   join(id: string, role?: 'voter' | 'learner'): Promise<OperationView>;
   remove(id: string): Promise<OperationView>;
   replace(old: string, by: string): Promise<OperationView>;
-  /** If `to` leads already, as it may after an unplanned election, leadership first moves to another member. */
+  /**
+   * Transfers the leadership. If `to` is already the leader, for example after an unplanned election, the leadership
+   * first moves to another member.
+   */
   transfer(to?: string): Promise<OperationView>;
 
-  /** All entities of one controller, read without asking the leader. */
+  /** The routers, services, identities and policies on one controller, read without asking the leader. */
   modelOf(id: string): Promise<readonly Entity[]>;
   /** All changes in this controller's journal, oldest first. */
   changesOf(id: string): Promise<readonly ModelChange[]>;
@@ -75,8 +78,9 @@ const pageSize = 1000;
 const requestTimeoutMs = 30_000;
 
 /**
- * Arguments of `quorate node` for tests that rely on who leads, or on the term. With the default timing, a process that stalls on
- * a busy machine causes an election. The price is that a killed leader is replaced only after 3 to 6 s.
+ * Arguments of `quorate node` for tests that need a stable leader or term. With the default timing, a process that
+ * stalls on a busy machine causes an election. With these arguments, however, a killed leader is replaced only after 3
+ * to 6 s.
  */
 export const steadyLeader = ['--election-timeout', '3s', '--heartbeat-interval', '200ms'] as const;
 
@@ -89,8 +93,8 @@ const haveAllGates = (statuses: Statuses): boolean =>
   membersOf(statuses).every(({ gates }) => gates.length === featureGateNames.length);
 
 /**
- * Starts the processes, whose controllers begin one cluster. Any of them may lead. Resolves when all are voters and agree, and,
- * unless they are of an older version, accept every feature.
+ * Starts the processes and bootstraps one cluster. Any controller may become the leader. Resolves when all controllers
+ * are voters with the same model and, unless they run an older version, all feature gates are raised.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const nats = options.natsUrl === undefined ? await startNatsServer({ config: options.natsConfig }) : undefined;
@@ -129,7 +133,7 @@ class RunningCluster extends ClusterProcesses implements TestCluster {
       const models = await Promise.all(ids.map((id) => this.modelOf(id)));
       const different = ids.filter((_, index) => !isDeepStrictEqual(models[index], models[0]));
       if (different.length === 0) return;
-      // The statuses may be older than the last write, so a follower may only seem to have caught up: compare again.
+      // The statuses may be older than the last write, so a follower may still be catching up. Compare again.
       if (performance.now() < deadline) continue;
       const sizes = ids.map((id, index) => `${id}: ${models[index]?.length} entities`).join(', ');
       throw new Error(`the models of ${different.join(', ')} differ from that of ${ids[0]} (${sizes})`);

@@ -1,4 +1,7 @@
-/** A controller's context for tests of a single part, which give only the fields that the part uses. */
+/**
+ * A partial controller context for tests of a single component. A test provides only the fields that the component
+ * uses.
+ */
 import { supportedVersions } from '../../messaging/protocol.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import type { Clock } from '../../node/member/clock.js';
@@ -7,7 +10,7 @@ import { Signals } from '../../node/server/context/signals.js';
 import { createLog } from '../../node/server/log/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
 
-/** Any part of a value. Functions keep their whole type. */
+/** A deep `Partial`. Functions keep their full type. */
 export type Given<T> = T extends (...args: never[]) => unknown ? T : { readonly [Key in keyof T]?: Given<T[Key]> };
 
 const ignore = (): void => undefined;

@@ -1,5 +1,5 @@
 /**
- * Writes numbered changes, so that a test can compare the numbers at every place: acknowledged to clients, stored in the
+ * Writes numbered changes, so that a test can compare which numbers were acknowledged to clients, stored in the
  * controllers' journal, and received by each router of a fleet.
  */
 
@@ -14,7 +14,9 @@ export interface CountedLoadOptions {
   readonly timeoutMs: number;
   /** Limit for all writers together. Default: as fast as possible. */
   readonly perSecondMax?: number;
-  /** Start value of the numbers. Loads that must be distinguished later begin far apart. Default 0. */
+  /**
+   * The numbers start after this value. To tell several loads apart, give them values that are far apart. Default 0.
+   */
   readonly numberedFrom?: number;
 }
 
@@ -41,7 +43,7 @@ export class CountedLoad {
     this.start();
   }
 
-  /** May be called again after `stop`. */
+  /** Starts the writers. May be called again after `stop`. */
   start(): void {
     this.#isStopped = false;
     this.#startedAt = this.#lastAt = performance.now();
@@ -109,7 +111,10 @@ export async function servingNode(cluster: TestCluster, timeoutMs?: number): Pro
   return (await cluster.api.request('members.list', {}, { timeoutMs })).leader;
 }
 
-/** Returns the numbers in the leader's journal after an index, within its present timeline. */
+/**
+ * Reads the leader's journal, and returns a function that lists the numbers written after a given index of the current
+ * timeline.
+ */
 export async function inJournal(cluster: TestCluster): Promise<(after: number) => readonly number[]> {
   const changes = await cluster.changesOf(await servingNode(cluster));
   const counted = changes.flatMap(({ entity, position }) =>

@@ -1,6 +1,6 @@
 /**
- * Runs many router clients in one process, each with its own NATS connection. `fleet.ts` sends the orders over IPC. The process
- * counts what each router receives: changes tagged `count: N`, each of which must arrive exactly once.
+ * Runs many router clients in one process, each with its own NATS connection. `fleet.ts` sends commands to it over IPC.
+ * For each router, the process counts the changes tagged `count: N`, each of which must arrive exactly once.
  */
 import { join } from 'node:path';
 import { entitiesSha256 } from '../../messaging/entity-hash.js';
@@ -72,7 +72,7 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
         dataDirectory: join(settings.directory, id),
         scope: settings.scope,
         version: 'simulated',
-        // Real routers each have their own processor and disk for this.
+        // Saving is too expensive here: real routers each have their own CPU and disk, but these share one machine.
         saveModel: false,
       }),
     ),
@@ -110,8 +110,8 @@ function report(): FleetReport {
 }
 
 /**
- * The different hashes of the routers' models. Entities of the kind `router` are left out, because each router's part contains
- * itself.
+ * Returns the distinct hashes of the routers' models. Entities of the kind `router` are excluded, because each router's
+ * part of the model contains its own entity, and would therefore differ.
  */
 function modelHashes(): readonly string[] {
   const hashOf = ({ client }: Watched): string =>

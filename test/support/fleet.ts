@@ -34,15 +34,15 @@ export interface FleetReport {
   readonly routers: number;
   readonly live: number;
   readonly connected: number;
-  /** The lowest position of any router; -1 if a router holds nothing. */
+  /** The lowest index of any router, or -1 if a router has no model. */
   readonly lowestIndex: number;
   readonly timelines: readonly string[];
   /** Number of entities in all routers together. */
   readonly entities: number;
-  /** Counts of the changes tagged `count: N`: each different result among the routers. */
+  /** The distinct counts among the routers, for the changes tagged `count: N`. */
   readonly counted: readonly Counted[];
   readonly disorder: number;
-  /** Sum over all clients. */
+  /** The clients' counters, summed over all routers. */
   readonly counters: Readonly<Record<string, number>>;
   readonly cpuMs: number;
   readonly rssMb: number;
@@ -63,7 +63,7 @@ export interface FleetOptions {
   readonly processes?: number;
   /** Default `whole`. */
   readonly scope?: 'whole' | 'own';
-  /** Whether the routers apply each change at once, and report that. Default: they do not report. */
+  /** Whether the routers apply each change immediately and report that they have applied it. Default false. */
   readonly reports?: boolean;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
   readonly prefix?: string;
@@ -79,13 +79,16 @@ export interface Fleet {
   /** Starts all routers in groups. Resolves when all are live. */
   start(timeoutMs: number): Promise<void>;
   report(): Promise<FleetReport>;
-  /** Restarts the measurement of blocked and quiet times. */
+  /** Sets the mark, which restarts the measurement of `stalledMs` and `quietMs`. */
   mark(): Promise<void>;
   /** For each router, the longest time since the last mark in which it got no change. */
   pauses(): Promise<readonly number[]>;
   /** Waits until every router has reached this index. Under load, some may still be fetching newer changes. */
   reaches(index: number, timeoutMs: number, timeline?: string): Promise<FleetReport>;
-  /** The different hashes of the routers' models, without entities of the kind `router`; a single one if all are equal. */
+  /**
+   * The distinct hashes of the routers' models, excluding entities of the kind `router`. Equal models give a single
+   * hash.
+   */
   modelHashes(): Promise<readonly string[]>;
   /** When each router received the entity (`timed-…`), in milliseconds of {@link machineMs}. Waits until all have. */
   arrivals(id: string, timeoutMs: number): Promise<readonly number[]>;
@@ -95,7 +98,7 @@ export interface Fleet {
 /** A clock that all processes of this machine share. */
 export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** Connecting more routers at once would cause a queue in the NATS server and time-outs. */
+/** Number of routers that connect at the same time. More would queue up in the NATS server and time out. */
 const startedAtOnce = 250;
 const pollMs = 50;
 const tellEveryMs = 5_000;
@@ -191,7 +194,7 @@ class ForkedFleet implements Fleet {
         }
         return isTrue(last);
       },
-      // Each question costs every process time, so ask larger fleets less often.
+      // Each poll costs CPU time in every process, so poll larger fleets less often.
       { what, timeoutMs, intervalMs: Math.max(pollMs, this.routers / 20), show: () => last },
     );
     return last;

@@ -2,7 +2,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { type HashedModel, modelHashes } from '../../node/model/hash.js';
 import type { ModelHash, PreparedHash } from '../../node/storage/model/hash-model.js';
 
-/** Prepares hashing of a model in memory, which can be read at once. */
+/** Returns a `PreparedHash` for an in-memory model. It hashes synchronously in `begin`, without a thread. */
 export function prepareAtOnce(model: HashedModel): PreparedHash {
   let settle: { resolve: (hash: ModelHash) => void; reject: (error: unknown) => void } | undefined;
   const result = new Promise<ModelHash>((resolve, reject) => {

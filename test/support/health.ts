@@ -23,7 +23,7 @@ export async function untilHealth(
   return health;
 }
 
-/** The controllers for which the health has a reason with this code, sorted. */
+/** Returns the controllers for which `Health.reasons` has this code, sorted and separated by spaces. */
 export const nodesWith = ({ reasons }: Health, code: string): string =>
   reasons
     .flatMap((reason) => (reason.code === code ? [reason.node ?? ''] : []))

@@ -4,7 +4,7 @@ import { commands, root } from '../../console/cli/commands/index.js';
 import { parseLine } from '../../console/cli/commands/parse.js';
 import { jsonOutputs } from '../project/docs/json-output.js';
 
-/** @throws if the output has another form */
+/** Throws if the command's output does not match its documented schema. */
 export function checkJsonShape(args: readonly string[], stdout: string): void {
   const { command, words } = parseLine(args, root, commands);
   const output = jsonOutputs[command.path.join(' ')];

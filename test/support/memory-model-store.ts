@@ -17,7 +17,7 @@ import {
 interface KindTable {
   readonly byId: Map<string, Entity>;
   readonly idByName: Map<string, string>;
-  /** Sorted; undefined where it must be made anew. */
+  /** The sorted ids. Undefined if they must be sorted again. */
   order: string[] | undefined;
 }
 
@@ -35,7 +35,7 @@ export class MemoryModelStore implements ModelStore {
     predecessor: new Map(),
     transition: new Map(),
   };
-  /** Functions that undo the writes of the transaction, oldest first; undefined outside of one. */
+  /** Functions that undo the writes of the current transaction, oldest first. Undefined outside a transaction. */
   private undo: (() => void)[] | undefined;
 
   meta(): ModelMeta | undefined {
@@ -256,7 +256,7 @@ export class MemoryModelStore implements ModelStore {
   }
 }
 
-/** Kinds have no `/`. */
+/** The key is unambiguous, because a kind never contains `/`. */
 const keyOf = (kind: string, id: string) => `${kind}/${id}`;
 
 function referenceOf(key: string): EntityReference {
@@ -268,7 +268,7 @@ function holds(entity: Entity, lowerCaseText: string): boolean {
   return asciiLowerCase(entity.id).includes(lowerCaseText) || asciiLowerCase(entity.name).includes(lowerCaseText);
 }
 
-/** Position of the first that is greater. */
+/** Returns the index of the first element that is greater than `value`. */
 function upperBound(sorted: readonly string[], value: string): number {
   let low = 0;
   let high = sorted.length;

@@ -84,7 +84,7 @@ for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
       `const { startNatsServer } = await import(${besideThis('nats.js')});`,
       `const { temporaryDirectory } = await import(${besideThis('temporary-directory.js')});`,
       'const server = await startNatsServer();',
-      'server.pause();', // even one that cannot react
+      'server.pause();', // Even a paused server, which cannot handle signals, must end.
       'console.log(JSON.stringify({ pid: server.pid, directory: temporaryDirectory() }));',
       'setInterval(() => {}, 1000);',
     ].join('\n');

@@ -6,7 +6,9 @@ import { reservePort } from './ports.js';
 export type NatsServer = nats.NatsServer;
 export type NatsServerOptions = Partial<nats.NatsServerOptions>;
 
-/** The default program is the one that set-up provides, 2.10 or later where it can be had. */
+/**
+ * Starts a server. By default, it runs the binary that `npm run setup` provides, which is 2.10 or later if available.
+ */
 export async function startNatsServer(options: NatsServerOptions = {}): Promise<NatsServer> {
   const port = options.port ?? (await reservePort());
   const clusterPort = options.cluster && (await reservePort());

@@ -11,13 +11,13 @@ import { temporaryDirectory } from './temporary-directory.js';
 export interface OperatorServers {
   readonly store: AuthStore;
   readonly urls: readonly string[];
-  /** By host; `start` replaces an entry. */
+  /** The server processes by host. `start` replaces the host's entry. */
   readonly running: Map<string, RunningProcess>;
-  /** Starts the server of a host, at first with new files. */
+  /** Starts the server of a host. The first start also writes its files. */
   start(host: string): Promise<void>;
 }
 
-/** Other systems have only one loopback address. */
+/** Whether addresses such as 127.0.0.2 can be used. Systems other than Linux have only one loopback address. */
 export const hasLoopbackHosts = process.platform === 'linux';
 
 export async function startFromFolder(folder: string, program = toolPath('nats-server')): Promise<RunningProcess> {

@@ -4,7 +4,9 @@
  */
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
 
-/** Each option has a description for `--help`, and says whether its value must be a number. */
+/**
+ * Options for `parseArgs`, each with a description for `--help` and, optionally, the kind of number that it requires.
+ */
 type Described<Options extends ParseArgsOptionsConfig> = {
   readonly [Name in keyof Options]: Options[Name] & { readonly describe: string; readonly number?: 'whole' | 'any' };
 };

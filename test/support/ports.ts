@@ -1,6 +1,6 @@
 /**
- * Ports for servers that must know theirs in advance, or keep it over a restart. The system could give a port of its ephemeral
- * range to another test file meanwhile, so these lie below that range.
+ * Reserves ports for servers that must know their port in advance, or keep it across a restart. The ports are below the
+ * ephemeral range, because the system could assign an ephemeral port to another test file in the meantime.
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';

@@ -39,7 +39,7 @@ test('a paused process stands still, and goes on when resumed', async (t) => {
     () => {
       const before = lines();
       const until = performance.now() + 50;
-      while (performance.now() < until); // this process waits on purpose: nothing else may pass the time
+      while (performance.now() < until); // Busy-wait on purpose, so that nothing else in this process runs.
       return lines() === before;
     },
     { what: 'it to stand still' },
@@ -61,7 +61,7 @@ test('the command line of this checkout runs', async (t) => {
   t.regex(stderr, /no-such-command/);
 });
 
-/** A Node before version 22, which `QUORATE_TEST_OLD_NODE` may name. */
+/** The path of a Node older than version 22, if there is one. `QUORATE_TEST_OLD_NODE` can provide it. */
 const oldNode = [process.env['QUORATE_TEST_OLD_NODE'] ?? '', '/usr/bin/node', '/usr/local/bin/node'].find(
   (file) => existsSync(file) && /^v(1\d|20|21)\./.test(execFileSync(file, ['--version'], { encoding: 'utf8' })),
 );

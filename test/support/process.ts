@@ -51,9 +51,9 @@ export async function runQuorate(
   return finished;
 }
 
-/** Whether the output of a command says that a check has refused it before anything was changed. */
+/** Whether the output shows that a check refused the command before anything was changed. */
 export const isRefusedByCheck = (output: string): boolean =>
   output.includes('check-failed') && output.includes('nothing was changed');
 
-/** The log of a running process without a last line that is still being written. */
+/** Removes the last line from the log of a running process if that line is still incomplete. */
 export const wholeLines = (log: string): string => log.slice(0, log.lastIndexOf('\n') + 1);

@@ -1,7 +1,7 @@
 /**
- * Loaded into a process under test (`node --expose-gc --import`). It regularly reports the size of the heap after a full
- * collection. The memory that the operating system counts is no proof of a leak, because the engine collects late if there is
- * room.
+ * Loaded into a process under test (`node --expose-gc --import`). It regularly reports the size of the heap after a
+ * full garbage collection. The memory usage that the operating system reports cannot prove a leak, because V8 delays
+ * collection while memory is available.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -33,7 +33,8 @@ export interface SecuredOptions {
 export async function makeStore(cluster: string, identities: readonly Principal[]): Promise<AuthStore> {
   const store = new AuthStore(path.join(temporaryDirectory('auth'), cluster));
   const now = Date.now();
-  // Not the default port: commands try to reach the deployment's servers, and somebody else's may listen there.
+  // Avoid the default port, because commands connect to the deployment's servers, and an unrelated server may listen
+  // there.
   const port = await reservePort();
   store.create({ cluster, hosts: ['127.0.0.1'], port, reloadCommand: null, natsFolder: null, now });
   await store.change(now, (empty) => {

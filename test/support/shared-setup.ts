@@ -13,8 +13,8 @@ export function once<Result>(work: () => Promise<Result>): () => Promise<Result>
 type Step = (t: ExecutionContext) => Promise<void> | void;
 
 /**
- * Returns a function that declares the serial tests of a scenario, in which each continues from the state that the one before
- * it left. A test first runs those earlier steps that were not selected.
+ * Returns a function that declares the serial tests of a scenario. Each test continues from the state that the previous
+ * one left. If earlier tests were not selected with `--match`, a test runs their steps first.
  */
 export function scenario(
   declare: (title: string, run: Step) => void = test.serial,

@@ -1,10 +1,16 @@
-/** Slow syncs for real processes: a preloaded library delays `fsync` and `fdatasync` by the time that a file names. */
+/**
+ * Simulates slow disks for real processes. A preloaded library delays `fsync` and `fdatasync` by a time that it reads
+ * from a file.
+ */
 import { spawnSync } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryDirectory } from './temporary-directory.js';
 
-/** Each process reads the file that is named after its id, so that one environment serves a whole cluster. */
+/**
+ * The library's source. Each process reads its delay from a file named after its pid, so one environment works for a
+ * whole cluster.
+ */
 const source = `#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>
@@ -29,7 +35,7 @@ export interface SlowDisks {
   set(pid: number | undefined, syncMs: number): void;
 }
 
-/** Undefined where the library cannot be built or preloaded: that needs Linux and a C compiler. */
+/** Builds the library. Returns undefined if that is not possible, since it needs Linux and a C compiler. */
 export function slowDisks(): SlowDisks | undefined {
   if (process.platform !== 'linux') return undefined;
   const folder = temporaryDirectory('slow-disks');

@@ -10,7 +10,10 @@ import { type RunningProcess, startProcess } from './process.js';
 
 const namespaces: readonly (readonly string[])[] = [['--map-root-user', '--mount'], ['--mount']];
 
-/** The command that starts a program in its own mount namespace; undefined if this system does not allow that. */
+/**
+ * Returns the arguments of `unshare` that start a program in its own mount namespace, or undefined if this system does
+ * not allow that.
+ */
 export function ownMounts(): readonly string[] | undefined {
   return namespaces.find(
     (given) => spawnSync('unshare', [...given, 'sh', '-c', 'mount -t tmpfs -o size=1m none /mnt']).status === 0,
@@ -33,7 +36,10 @@ export async function startInOwnMounts(
 
 const chunkBytes = 64 << 10;
 
-/** A file system of `bytes` at `directory`, which is created. For use by the script. */
+/**
+ * Creates `directory`, and mounts a file system of `bytes` bytes on it. Use it only inside the script's mount
+ * namespace.
+ */
 export class SmallDisk {
   readonly #ballast: string;
 

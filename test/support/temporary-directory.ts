@@ -1,4 +1,4 @@
-/** Temporary directories that are removed with the test file's process. */
+/** Temporary directories that are removed when the test file's process exits. */
 import { existsSync, mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryDirectory } from '../../messaging/testing/temporary-directory.js';
@@ -8,7 +8,10 @@ export { temporaryDirectory };
 
 const memory = '/dev/shm';
 
-/** A directory in memory, if the system has a place for it. Syncing files there is fast, and does not slow down other tests. */
+/**
+ * Creates a directory in memory if the system has /dev/shm. Syncing files there is fast, and does not slow down other
+ * tests.
+ */
 export function memoryDirectory(label: string): string {
   if (!existsSync(memory)) return temporaryDirectory(label);
   const directory = mkdtempSync(path.join(memory, `quorate-test-${label}-`));

@@ -60,7 +60,7 @@ export async function startTerminal(command: readonly string[], options: Termina
     'default-terminal "screen-256color"',
   ];
   writeFileSync(configuration, settings.map((setting) => `set -g ${setting}\n`).join(''));
-  const { TMUX: _outer, ...env } = process.env; // a tmux around the tests is none of ours
+  const { TMUX: _outer, ...env } = process.env; // Ignore a tmux session in which the tests themselves run.
   const tmux = async (...args: readonly string[]): Promise<string> => {
     const socket = ['-u', '-S', path.join(directory, 'socket'), '-f', configuration];
     return (await execute(toolPath('tmux'), [...socket, ...args], { env, timeout: tmuxTimeoutMs })).stdout;

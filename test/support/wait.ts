@@ -1,4 +1,7 @@
 export * from '../../messaging/testing/wait.js';
 
-/** Options for a bare NATS request that must be answered. The library waits one second, which a busy machine may need. */
+/**
+ * Options for a plain NATS request that must be answered. The library's default timeout of one second can be too short
+ * on a busy machine.
+ */
 export const patiently = { timeout: 30_000 };

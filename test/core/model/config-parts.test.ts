@@ -1,4 +1,7 @@
-/** Tests configs in a router's own part: which ones the controllers send, and how the router applies changes to them. */
+/**
+ * Tests configs for a router that receives only its own part of the model: which configs the controllers send, and how
+ * the router applies changes to them.
+ */
 import test from 'ava';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { configIdsOf } from '../../../messaging/kinds/config.js';

@@ -1,4 +1,4 @@
-/** Configs in the state machine, and the leader's check before it. */
+/** Tests configs in the state machine, and the validation that the leader performs before it proposes them. */
 import test from 'ava';
 import { changeText } from '../../../console/presentation/past-changes.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';

@@ -1,4 +1,7 @@
-/** Feature gates: raised once, when every member understands them, and a controller that does not understand one stops. */
+/**
+ * Tests that a feature gate is raised once, when every member supports it, and that a controller stops if it does not
+ * support a raised gate.
+ */
 
 import test from 'ava';
 import { featureGateNames } from '../../../messaging/feature-gates.js';

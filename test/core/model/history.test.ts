@@ -1,4 +1,4 @@
-/** Reading the past of an entity from the journal. */
+/** Tests reading the history of an entity from the journal. */
 
 import test from 'ava';
 import { type Command, commandIdOf, contentBefore, modelHash } from '../../../node/model/index.js';

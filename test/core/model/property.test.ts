@@ -22,7 +22,7 @@ import { begun, normal } from './support.js';
 const histories = 60;
 const commandsPerHistory = 250;
 
-/** Few ids, few names and few request ids, so that they collide. */
+/** Returns a random command. It uses only a few ids, names and request ids, so that they often collide. */
 function randomCommand(random: Random): Command {
   const requestId = `request-${Math.floor(random.next() * commandsPerHistory * 0.9)}`;
   const stamped = { requestId, at: Math.floor(random.next() * 1e6), by: 'olga' };
@@ -71,7 +71,7 @@ function randomSpec(random: Random, kind: string): Record<string, unknown> {
 function history(seed: number): readonly Entry[] {
   const random = seededRandom(seed);
   const commands: Command[] = [];
-  // Occasionally repeat an earlier command, as a client does that got no answer.
+  // Occasionally repeat an earlier command, like a client that retries after getting no answer.
   for (let at = 0; at < commandsPerHistory; at += 1) {
     const earlier = random.next() < 0.15 ? commands[Math.floor(random.next() * at)] : undefined;
     commands.push(earlier ?? randomCommand(random));
@@ -79,7 +79,10 @@ function history(seed: number): readonly Entry[] {
   return commands.map((command, at) => normal(at + 2, command, 1 + Math.floor(at / 100)));
 }
 
-/** Applies in random batches, each time beginning up to ten entries before the position, as a restart would. */
+/**
+ * Applies the entries in random batches. Each batch begins up to ten entries before the position, like a replay after a
+ * restart.
+ */
 function replayed(store: ModelStore, entries: readonly Entry[], seed: number): readonly Outcome[] {
   const random = seededRandom(seed + 1_000_000);
   const outcomes: Outcome[] = [];
@@ -106,7 +109,7 @@ function checkRules(t: ExecutionContext, store: ModelStore): void {
   }
 }
 
-/** A follower of the changes, such as a router, must end with the same entities. */
+/** Checks that a consumer that applies the journal's changes, such as a router, ends up with the same entities. */
 function checkChanges(t: ExecutionContext, store: ModelStore): void {
   const followed = new Map<string, unknown>();
   let previous = 0;

@@ -1,4 +1,4 @@
-/** The vocabulary of the model's tests: a model that is fed commands, one log entry each. */
+/** Helpers for the model's tests, mainly a model that applies each command as one log entry. */
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';
@@ -21,7 +21,7 @@ import { MemoryModelStore } from '../../support/memory-model-store.js';
 
 export const timeline = { id: 'timeline-one', epoch: 1 };
 
-/** A store in which the history of a cluster of `voters` begins at index 1. */
+/** Initialises the store with a cluster of `voters` whose history begins at index 1. */
 export function begun(store: ModelStore, voters: readonly string[] = ['a']): ModelStore {
   const configuration: Configuration = initialConfiguration(voters);
   store.transaction(() =>

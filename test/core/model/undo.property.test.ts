@@ -1,4 +1,4 @@
-/** Properties of writes with any valid keys and values, tried on seeded random changes. */
+/** Property tests for writes and their undo, with seeded random changes that use arbitrary valid keys and values. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import { changeOf } from '../../../messaging/router/link.js';
@@ -41,7 +41,10 @@ const texts = ['', 'x', 'null', ' ', '\uFEFFmark', '😀', 'e\u0301', '"\\', '\u
 const ids = ['a', 'b', 'constructor', '__proto__', '.', 'x'.repeat(128)];
 const numbers = [0, 1, 2 ** 31, 2 ** 52, Number.MAX_SAFE_INTEGER, 1e21, 0.5, -1];
 
-/** Keys are defined and not assigned, so that `__proto__` becomes a key like any other. */
+/**
+ * Returns random tags. They are built with `Object.fromEntries`, not by assignment, so that `__proto__` becomes an
+ * ordinary key.
+ */
 function tagsOf(random: Random, mayDelete: boolean): Record<string, string | null> {
   const value = () => (mayDelete && random.chance(0.3) ? null : random.pick(texts));
   return Object.fromEntries(Array.from({ length: random.between(0, 3) }, () => [random.pick(keys), value()]));
@@ -62,7 +65,7 @@ interface Write {
   readonly tags: Readonly<Record<string, string | null>>;
 }
 
-/** The API's handlers, up to the command that they would propose. */
+/** Stand-ins for the API handlers, which return the command instead of proposing it. */
 const preparing = {
   'model.create': (draft: Parameters<typeof prepareCreate>[0]) => prepareCreate(draft, stamp()),
   'model.update': (params: Parameters<typeof prepareUpdate>[0]) => prepareUpdate(params, stamp()),
@@ -70,7 +73,7 @@ const preparing = {
   'model.import': ({ entity }: { entity: Entity }) => prepareImport(entity, stamp()),
 } as unknown as ApiHandlers;
 
-/** A request as the API takes it; null if the API refuses it. */
+/** Returns a random write that the API has accepted, or null if the API rejects the request. */
 function writeOf(random: Random): Write | null {
   const verb = random.pick(['create', 'update', 'update', 'update', 'delete', 'import'] as const);
   const isPatch = verb === 'update';

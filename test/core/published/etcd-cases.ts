@@ -21,7 +21,7 @@ import { jointReached, jointVote, majorityReached, majorityVote, type VoteOutcom
 import type { Configuration, MembershipChange } from '../../../node/raft/types.js';
 
 export interface PublishedCase {
-  /** `file.txt:line` */
+  /** The location of the case, as `file.txt:line`. */
   readonly place: string;
   readonly command: string;
   readonly options: ReadonlyMap<string, readonly string[]>;
@@ -69,7 +69,7 @@ function upTo(lines: readonly string[], from: number, ends: (line: string) => bo
   return lines.slice(from, end < 0 ? lines.length : end).map((line) => line.trimEnd());
 }
 
-/** `cfg=(1,2)` or `autoleave=true`. */
+/** Parses an option such as `cfg=(1,2)` or `autoleave=true`. */
 function parseOption(option: string): [string, readonly string[]] {
   const [name = '', value = ''] = option.split('=');
   return [
@@ -149,7 +149,7 @@ const refusalWords: Record<ChangeRefusal, string> = {
   'malformed-id': 'malformed id',
 };
 
-/** The cases of one file build on each other: one configuration goes through all of them. */
+/** Runs the cases of one file in order. Each case starts from the configuration that the previous one left. */
 export class ConfigurationRunner {
   #configuration: Configuration = emptyConfiguration;
   readonly #progress: ProgressMap = new Map();

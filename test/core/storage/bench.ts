@@ -128,7 +128,7 @@ async function benchModel(directory: string, entities: number): Promise<void> {
       cpuMs += took.cpuMs;
     }
     const rate = (milliseconds: number) => Math.round((total / milliseconds) * 1000);
-    // On a busy machine, only the second figure is meaningful.
+    // On a busy machine, only the rate by CPU time is meaningful.
     console.log(
       `model, ${name}, ${batch} a transaction: ${rate(ms)} /s by the clock, ${rate(cpuMs)} /s of processor time`,
     );

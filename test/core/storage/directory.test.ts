@@ -1,4 +1,7 @@
-/** Opening a directory creates missing parts, refuses lost ones, leaves a newer format untouched, and locks it. */
+/**
+ * Tests that opening a directory locks it, creates missing tables, refuses a member that has lost a table, and leaves a
+ * newer format untouched.
+ */
 import { createHash } from 'node:crypto';
 import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +16,7 @@ import { begin, identity, timeline, write } from './storage-contract.js';
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
 const open = (directory: string): Storage => openStorage({ ...about, directory });
 
-/** A directory in which a controller was a member and has ended in an orderly way. */
+/** Creates the directory of a member that has shut down cleanly. */
 async function memberDirectory(entries = 20): Promise<string> {
   const directory = temporaryDirectory('member');
   const storage = open(directory);
@@ -94,7 +97,8 @@ for (const [file, table] of tables) {
     change(directory, file, `DROP TABLE ${table}`);
     const facts = inspectDirectory(directory);
     t.not([...facts.raft.damage, ...facts.model.damage].length, 0);
-    // An orderly close changes SQLite's files but not their content, so compare the remaining tables.
+    // A clean close changes the bytes of SQLite's files but not their contents, so check the tables instead of the
+    // files.
     t.throws(() => open(directory), { code: 'damaged' });
     const database = new Database(join(directory, file), { readonly: true });
     t.is(database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(table), undefined);

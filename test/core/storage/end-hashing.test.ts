@@ -1,4 +1,4 @@
-/** A controller that stops waits for its hashing thread, which gives up at once. */
+/** Tests that a stopping controller aborts its hashing thread, and that the thread ends immediately. */
 import test from 'ava';
 import { openStorage } from '../../../node/storage/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

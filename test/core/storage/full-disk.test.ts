@@ -50,7 +50,7 @@ withMounts(
 );
 
 test('a quota that is used up is a full disk, and a disk that fails is not', (t) => {
-  // Node and SQLite have no name of their own for this error.
+  // Neither Node nor SQLite has an error code for an exhausted quota.
   const usedUp = Object.assign(new Error('UNKNOWN: unknown error, write'), {
     code: 'UNKNOWN',
     errno: -constants.errno.EDQUOT,

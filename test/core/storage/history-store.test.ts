@@ -1,4 +1,4 @@
-/** The file with the history of events: queries, pruning, and that nothing depends on it. */
+/** Tests the store of past events: queries, pruning, and that losing its file is harmless. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

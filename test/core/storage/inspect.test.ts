@@ -1,4 +1,4 @@
-/** Inspecting a snapshot file without a cluster, and noticing each kind of damage to it. */
+/** Tests that a snapshot file can be inspected without a cluster, and that each kind of damage is detected. */
 import { createHash } from 'node:crypto';
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { begin, write } from './storage-contract.js';
 
-// Tests that run in turn share one worker thread of storage.
+// Run the tests serially, so that they reuse one storage worker thread.
 const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: '1.2.3', now: () => 1_000 };

@@ -1,4 +1,4 @@
-/** A snapshot is installed whole or not at all: a crash after each of its steps, one by one. */
+/** Tests that installing a snapshot is atomic, by simulating a crash after each step. */
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
@@ -12,7 +12,7 @@ import { metaAt } from './model-store-contract.js';
 import { entriesFrom } from './raft-store-contract.js';
 import { begin, identity, timeline, transfer, write } from './storage-contract.js';
 
-// Tests that run in turn share one worker thread of storage.
+// Run the tests serially, so that they reuse one storage worker thread.
 const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
@@ -121,7 +121,7 @@ for (const [at, [name]] of steps.entries()) {
 test('an opening that is interrupted while it finishes an install is finished by the next one', async (t) => {
   const prepared = await prepare();
   for (const [, step] of steps.slice(0, 3)) step(prepared);
-  // The note is still there, and the file is in its place: the state that such an opening leaves.
+  // The file has replaced the model, but raft.db still records the install. An interrupted opening leaves this state.
   new SqliteRaftStore(join(prepared.directory, 'raft.db')).close();
   const storage = openStorage({ ...about, directory: prepared.directory });
   check(t, storage, { hash: prepared.newHash, first: 42, last: 43 });

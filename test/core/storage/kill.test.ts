@@ -1,6 +1,7 @@
 /**
  * Kills real processes at random moments. Their acknowledged writes must be on disk, and their directories must open.
- * `QUORATE_KILL_ROUNDS` sets the number of rounds. `QUORATE_KILL_SEED` repeats the moments, as far as the scheduler allows.
+ * `QUORATE_KILL_ROUNDS` sets the number of rounds. `QUORATE_KILL_SEED` reproduces the timing of the kills, as far as
+ * the scheduler allows.
  */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** The contract of every store of the model, run against SQLite and against memory. */
+/** Contract tests for `ModelStore`, which run against the SQLite and the in-memory implementation. */
 import type { TestFn } from 'ava';
 import type { Entity, Member } from '../../../messaging/index.js';
 import { modelHash } from '../../../node/model/hash.js';
@@ -276,7 +276,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
       store.putRecord('member', 'n1', member('n1'));
       store.putMeta(metaAt(3));
     });
-    // Commits, in a store that gathers transactions.
+    // Reopening forces a commit in a store that combines several transactions into one.
     setting.reopen?.();
     const before = modelHash(store);
     t.throws(

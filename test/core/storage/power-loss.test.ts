@@ -1,6 +1,7 @@
 /**
- * A loss of power on real files, after which the write-ahead log holds any part of the unsynced data. The log is cut at and
- * inside every frame, and spoilt in the middle. Synced data must survive, and no transaction may survive in part.
+ * Simulates a power loss on real files, after which the write-ahead log may contain any part of the unsynced data. The
+ * log is truncated between and inside all frames, and corrupted in the middle. Synced data must survive, and no
+ * transaction may survive in part.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +14,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { change, entity, metaAt } from './model-store-contract.js';
 import { bytesMax, entriesFrom } from './raft-store-contract.js';
 
-/** Sizes of SQLite's format: the header of the log, and of each frame before its page. */
+/** Sizes in SQLite's WAL format: the file header, and one frame (its header plus a page). */
 const logHeaderBytes = 32;
 const frameBytes = 24 + 4096;
 
@@ -46,7 +47,7 @@ function* cuts(synced: number, written: number): Generator<number> {
   yield written;
 }
 
-/** One unsynced sector never reached the disk, although later ones did. */
+/** Yields versions of the log in which one unsynced sector never reached the disk, although later ones did. */
 function* holes(files: Files, synced: number): Generator<Buffer> {
   for (let at = synced; at < files.log.length; at += 2048) {
     const log = Buffer.from(files.log);
@@ -69,7 +70,7 @@ test('raft.db: what persist returned from is there, and nothing of what was bein
   const hardState = { term: 1, vote: 'n1', commit: 0 };
   store.persist({ entries: entriesFrom(1, 50, 1), hardState });
   const before = read(path);
-  // One transaction over several pages: a suffix replaced, and a new term with a vote.
+  // Write one transaction that spans several pages: it replaces a suffix of the log, and stores a new term and vote.
   store.persist({ entries: entriesFrom(31, 400, 2), hardState: { term: 2, vote: 'n2', commit: 30 } });
   const after = read(path);
   t.true(after.log.length >= before.log.length + 3 * frameBytes, 'several frames');
@@ -108,7 +109,7 @@ test('raft.db: a power loss while the log is folded into the database loses noth
   t.not(after.database.length, before.database.length);
   const random = seededRandom(1);
   for (let round = 0; round < 12; round++) {
-    // Some of the pages have reached the disk, and others have not. The log was synced before the first of them was written.
+    // Only some pages of the checkpoint reach the disk. The write-ahead log was synced before any of them was written.
     const database = Buffer.alloc(after.database.length);
     before.database.copy(database);
     for (let at = 0; at < database.length; at += 4096) {

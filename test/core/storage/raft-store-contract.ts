@@ -1,4 +1,4 @@
-/** The contract of every store of the log, run against SQLite and against memory. */
+/** Contract tests for `RaftStore`, which run against the SQLite and the in-memory implementation. */
 import type { TestFn } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import { unknownLogEnd } from '../../../node/raft/data-loss.js';
@@ -6,7 +6,7 @@ import { InvariantViolation } from '../../../node/raft/invariant.js';
 import type { Entry, HardState } from '../../../node/raft/types.js';
 import type { CompactionPoint, PersistBatch, RaftStore } from '../../../node/storage/types.js';
 
-/** The location of one log, which a test can open, crash, reopen and damage. */
+/** The fixture for one log, which a test can open, crash, reopen and damage. */
 export interface RaftStoreSetting {
   readonly store: () => RaftStore;
   /** Simulates a crash: opens the stored data again without closing the store. */

@@ -1,4 +1,7 @@
-/** Runs in a mount namespace of its own, and prints how a start and the doctor fail on a disk without inodes or write access. */
+/**
+ * Runs in its own mount namespace, and prints the errors of a start and of the doctor on a disk that is read-only or
+ * has no free inodes.
+ */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { toQuorateError } from '../../../messaging/errors.js';

@@ -1,4 +1,4 @@
-/** A process that recovers a directory and ends itself with SIGKILL after the given step: DIRECTORY STEP */
+/** Recovers a directory, and kills itself with SIGKILL after the given step. Arguments: DIRECTORY STEP. */
 import { openStorage } from '../../../node/storage/index.js';
 import { about, request } from './recover-support.js';
 

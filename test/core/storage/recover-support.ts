@@ -57,7 +57,7 @@ export async function survivor(directory: string): Promise<DirectoryStorage> {
   return storage;
 }
 
-/** Keeps the files as a killed process would leave them. */
+/** Commits the model and closes the storage, so that another process can open the directory. */
 export function leave(storage: DirectoryStorage): void {
   storage.model.commit();
   storage.close();

@@ -1,4 +1,4 @@
-/** Recovery from one directory: its result, and that a crash leaves either the old state or the new one. */
+/** Tests the result of a recovery from one directory, and that a crash leaves either the old state or the new one. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { startProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { about, createOf, firstTimeline, leave, nextTimeline, request, survivor } from './recover-support.js';
 
-// Tests that run in turn share one worker thread of storage.
+// Run the tests serially, so that they reuse one storage worker thread.
 const test = ava.serial;
 
 const reopen = (directory: string) => openStorage({ ...about, directory });

@@ -1,4 +1,4 @@
-/** The contract of a restore, run against files and against memory. */
+/** Contract tests for a restore, which run against the file-based and the in-memory storage. */
 import type { SerialFn } from 'ava';
 import { modelHash } from '../../../node/model/hash.js';
 import type { ModelMeta } from '../../../node/model/store.js';
@@ -10,7 +10,7 @@ import { begin, type StorageSetting, transfer, views, write } from './storage-co
 
 export const restoredTimeline = { id: 'timeline-2', epoch: 2 };
 
-/** The meta of a model that is restored by the next entry. */
+/** Returns the meta that the model would have if the next entry were a restore. */
 export function metaAfter(storage: Storage): ModelMeta {
   const meta = storage.model.meta();
   if (meta === undefined) throw new Error('the model is blank');
@@ -177,7 +177,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     }
   });
 
-  // A simulated disk cannot read the files of another one.
+  // Skip this test in memory, because one simulated disk cannot read the files of another.
   const onFiles = name === 'memory' ? test.skip : test;
   onFiles(title('a history is begun on a file, with a model of its own timeline, cluster and members'), async (t) => {
     const source = makeSetting('source').storage();

@@ -1,4 +1,4 @@
-/** A restore exchanges the model whole or not at all: a crash after each of its steps, one by one, on real files. */
+/** Tests on real files that a restore replaces the model atomically, by simulating a crash after each step. */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava, { type ExecutionContext } from 'ava';
@@ -17,7 +17,7 @@ import { createOf, request, survivor } from './recover-support.js';
 import { commitEntry, metaAfter, otherModel, restoredTimeline, stageRestore } from './restore-contract.js';
 import { begin, write } from './storage-contract.js';
 
-// Tests that run in turn share one worker thread of storage.
+// Run the tests serially, so that they reuse one storage worker thread.
 const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
@@ -71,7 +71,8 @@ const steps: readonly (readonly [string, (prepared: Prepared) => void])[] = [
     'the commit in raft.db',
     ({ directory }) => {
       const raft = new SqliteRaftStore(join(directory, 'raft.db'));
-      // A member learns the commit index again after a start, because a commit index alone is not written.
+      // Set the commit index again, as a member would learn it after a start. A change of the commit index alone is not
+      // written to disk.
       raft.persist({ hardState: { ...raft.hardState(), commit: 8 } });
       raft.commitExchange({ file: restoredName, index: 7, term: 1 });
       raft.close();

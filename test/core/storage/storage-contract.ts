@@ -1,4 +1,4 @@
-/** The contract of a whole data directory, run against files and against memory. */
+/** Contract tests for `Storage`, which run against the file-based and the in-memory implementation. */
 
 import { createHash } from 'node:crypto';
 import type { ExecutionContext, SerialFn } from 'ava';
@@ -8,10 +8,10 @@ import type { SnapshotFile, StagedSnapshot, Staging, Storage } from '../../../no
 import { change, entity } from './model-store-contract.js';
 import { entriesFrom } from './raft-store-contract.js';
 
-/** One data directory. */
+/** The fixture for one data directory. */
 export interface StorageSetting {
   readonly storage: () => Storage;
-  /** Simulates a crash: opens the stored data again without closing the storage. */
+  /** Simulates a crash and a restart, and returns the storage that was opened again. */
   readonly crash: () => Storage;
 }
 
@@ -24,7 +24,7 @@ export function* views(setting: StorageSetting): Generator<Storage> {
   yield setting.crash();
 }
 
-/** Begins a cluster of one on a blank storage. */
+/** Initialises a blank storage with a new cluster, by default with a single voter. */
 export async function begin(storage: Storage, voters: readonly string[] = ['n1']): Promise<void> {
   const snapshot = { index: 1, term: 1, configuration: initialConfiguration(voters) };
   await storage.initialise({ identity, timeline, snapshot, hardState: { term: 1, vote: '', commit: 1 } });

@@ -4,7 +4,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { restoreContract } from './restore-contract.js';
 import { storageContract } from './storage-contract.js';
 
-// Tests that run in turn share one worker thread of storage.
+// Run the tests serially, so that they reuse one storage worker thread.
 const test = ava.serial;
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };

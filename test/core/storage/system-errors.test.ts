@@ -1,4 +1,4 @@
-/** Errors of the operating system get a code, a cause and a remedy, also where SQLite hides them. */
+/** Tests that operating system errors get a code, a cause and a remedy, even if SQLite hides the original error. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';

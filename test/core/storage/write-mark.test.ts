@@ -1,4 +1,7 @@
-/** An older copy is noticed however it was put over a member's directory, and a member's own files never count as one. */
+/**
+ * Tests that an older copy is detected regardless of how it was written over a member's directory, and that a member's
+ * own files are never mistaken for a copy.
+ */
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -26,7 +29,7 @@ function filesOf(directory: string): Files {
   return new Map(files.map(({ name }) => [name, readFileSync(join(directory, name))]));
 }
 
-/** Keeps the inodes of the files that exist. */
+/** Writes the files into the directory in place, so that existing files keep their inodes. */
 function overwrite(directory: string, files: Files): void {
   for (const [name, bytes] of files) writeFileSync(join(directory, name), bytes);
 }
