@@ -1,9 +1,10 @@
 /**
- * All effects of workflows on the outside world. The controller implements these actions on a running leader; tests implement
- * them in virtual time. Every action must be repeatable, because the engine repeats a step when a new leader takes over.
+ * All effects of workflows on the outside world. The controller implements these actions on a running leader; tests
+ * implement them in virtual time. Every action must be idempotent, because the engine repeats a step when a new leader
+ * takes over.
  *
- * An action that fails rejects with a `QuorateError`. Proposals (`proposeConfChange`, `putOperation`) reject with `timeout` or
- * `leadership-lost` if the outcome is unknown; the engine then looks whether the change happened.
+ * An action that fails rejects with a `QuorateError`. Proposals (`proposeConfChange`, `putOperation`) reject with
+ * `timeout` or `leadership-lost` if the outcome is unknown; the engine then checks whether the change took effect.
  */
 import type {
   IndexType,
@@ -28,9 +29,9 @@ export interface RestoreFile {
 
 export interface RoutersArrived {
   readonly connected: number;
-  /** Routers on the present timeline. */
+  /** Number of routers that are on the current timeline. */
   readonly arrived: number;
-  /** Routers whose hash matches the model at the position that they reported. */
+  /** Number of routers whose hash matches the model at the position that they reported. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
   readonly different: readonly string[];
@@ -41,49 +42,54 @@ export interface RoutersArrived {
 export interface Actions extends FactGatherer {
   /** Milliseconds since 1970. */
   now(): number;
-  /** Resolves after the time, or as soon as `signal` aborts; never rejects. */
+  /** Resolves after `durationMs`, or as soon as `signal` aborts. Never rejects. */
   sleep(durationMs: number, signal: AbortSignal): Promise<void>;
 
   /** This member's own view of leadership. */
   leadership(): { readonly leading: boolean; readonly leader: string | null; readonly term: number };
-  /** The configuration committed and applied here. */
+  /** The latest configuration that is committed, and applied on this member. */
   configuration(): Configuration;
-  /** Feature gates that are raised, as applied here. */
+  /** The raised feature gates, according to the entries that this member has applied. */
   raisedGates(): readonly RaisedGate[];
   /** Last index, commit index and applied index of this member's log. */
   log(): { readonly lastIndex: number; readonly commit: number; readonly applied: number };
-  /** The leader's view of a member's replication; undefined if it is not a member, or nothing is known. */
+  /** The leader's view of a member's replication. Undefined if `node` is not a member, or its progress is unknown. */
   progress(node: string): ProgressView | undefined;
   /** Progress of a snapshot to this member; null if none is being transferred. */
   snapshotProgress(node: string): { readonly sentBytes: number; readonly totalBytes: number } | null;
-  /** The last status heard, and its age. */
+  /** The last status received from `node`, and its age. */
   status(node: string): { readonly status: NodeStatus; readonly ageMs: number } | undefined;
   /** The last report that this controller has received from the command that revokes a key, and its age. */
   keyReport(operationId: string): { readonly report: KeyReport; readonly ageMs: number } | undefined;
 
   /**
-   * Tells a blank controller which cluster it is to join, so that it accepts that cluster's Raft messages. Resolves to its
-   * description of itself. Rejects if it refuses or does not answer.
+   * Invites a blank controller to this cluster, so that it accepts the cluster's Raft messages. Resolves to the
+   * controller's description of itself. Rejects if the controller refuses or does not answer.
    */
   prepareCandidate(node: string): Promise<Member>;
-  /** Takes the invitation back, if the controller can still be reached. Never rejects. */
+  /** Withdraws the invitation of {@link prepareCandidate}, if the controller is still reachable. Never rejects. */
   releaseCandidate(node: string): Promise<void>;
-  /** Resolves when the change has been applied here; `members` describes the added members. */
+  /**
+   * Proposes a membership change, and resolves when this member has applied it. `members` describes the added members.
+   */
   proposeConfChange(change: ConfChange, members: readonly Member[]): Promise<void>;
   /** Resolves when the transfer has begun; {@link leadership} shows whether it succeeds. */
   transferLeadership(to: string): Promise<void>;
   /**
-   * Asks a member, possibly this one, for its progress with the file for a restore, and optionally tells it to fetch the file.
-   * Null if it does not answer.
+   * Asks a member, possibly this one, for its progress with the file for a restore. If `fetchFrom` is set, also
+   * instructs the member to fetch the file from that controller. Resolves to null if the member does not answer.
    */
   askRestore(node: string, file: RestoreFile, fetchFrom: string | null): Promise<RestoreAnswer | null>;
-  /** Tells a member that the file is no longer needed. Never rejects. */
+  /** Notifies a member that the file for a restore is no longer needed. Never rejects. */
   discardRestore(node: string, file: RestoreFile): Promise<void>;
-  /** The model's own position. */
+  /** The current position of this controller's model. */
   position(): Position;
-  /** Writes a snapshot of the model here, unless one with this name and history exists. Resolves to its path. */
+  /**
+   * Writes a snapshot of the model into this controller's backup directory, unless a file with this name exists, and
+   * verifies the file. Resolves to its location for display: `PATH on NODE`.
+   */
   backUp(name: string): Promise<string>;
-  /** Resolves when the entry has been applied here; rejects if it was refused. */
+  /** Proposes the restore entry, and resolves when this member has applied it. Rejects if the entry was refused. */
   proposeRestore(given: {
     readonly operation: string;
     readonly file: RestoreFile;
@@ -93,7 +99,7 @@ export interface Actions extends FactGatherer {
   compactLog(): Promise<number>;
   /** Compares the models of these members by their hashes at one index. */
   compareModels(nodes: readonly string[]): Promise<ModelComparison>;
-  /** Whether all changes of the model are published and have left this process. */
+  /** Whether the events for all changes of the model have been published and have left this process. */
   allPublished(): Promise<boolean>;
   /**
    * Changes the mode of this controller: its model continues on a new timeline, either as the first member of a cluster or
@@ -101,8 +107,8 @@ export interface Actions extends FactGatherer {
    */
   changeMode(to: IndexType): Promise<void>;
   /**
-   * Allows the routers of these clusters to follow this one, and begins a timeline with an epoch above `epoch`, unless that has
-   * already happened.
+   * Allows the routers of the clusters in `clusterIds` to follow this cluster, and begins a timeline with an epoch
+   * above `epoch`, unless that has already happened.
    */
   adoptRouters(given: {
     readonly clusterIds: readonly string[];
@@ -117,19 +123,20 @@ export interface Actions extends FactGatherer {
    */
   knowsRemoved(node: string): Promise<'knows' | 'not-yet' | 'away' | 'damaged' | 'blank'>;
 
-  /** The record as it is applied here. */
+  /** The record of an operation, according to the entries that this member has applied. */
   operationRecord(id: string): OperationRecord | undefined;
   operationRecords(): readonly OperationRecord[];
   /**
-   * Replicates and publishes the record if its revision is still `revision` (0: there is no record yet). Resolves to the new
-   * revision. Rejects with `version-mismatch` or `operation-running` if the model refuses it.
+   * Replicates and publishes the record if the stored revision still equals `record.revision` (0 if there is no record
+   * yet). Resolves to the new revision. Rejects with `version-mismatch` or `operation-running` if the model refuses the
+   * write.
    */
   putOperation(record: OperationRecord): Promise<number>;
   /** Protocol versions of this member. */
   protocol(): VersionRange;
   /**
-   * Raises an alarm for an operation of a newer version that has to wait, because no voter that knows its workflow can become
-   * the leader. Null clears the alarm.
+   * Raises an alarm that an operation begun by a newer version is blocked, because no voter that knows its workflow can
+   * become the leader. Passing null clears the alarm.
    */
   tellUnknown(operation: Operation | null): void;
   /** Reports an error that is not a failure of the operation itself. */

@@ -1,6 +1,7 @@
 /**
- * Adoption: routers that hold a model which this cluster does not have give it up and follow this cluster. The cluster names
- * their cluster ids as its predecessors, and begins a timeline above theirs. Its own model does not change.
+ * Adoption: routers that hold a model which this cluster does not have discard that model and follow this cluster. The
+ * cluster records their cluster ids as its predecessors, and begins a timeline with a higher epoch than theirs. The
+ * cluster's own model does not change.
  */
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
@@ -13,7 +14,9 @@ import { failed, isPassing, waitUntil } from './steps/waits.js';
 
 /** Time limit for committing the entries. Without a quorum, the outcome stays unknown. */
 export const commitMaxMs = 120_000;
-/** The limit of the parameter schema. Routers of further clusters need another adoption. */
+/**
+ * Maximum number of cluster ids that the parameter schema allows. Routers of further clusters need another adoption.
+ */
 const clusterIdsMax = 128;
 
 const adoptRouters: Step = {

@@ -10,13 +10,13 @@ export type ParametersOf<Name extends OperationParameters['workflow']> = Extract
 >;
 
 /**
- * The definition of one workflow. The engine, the controller and events read it directly; the console and the command line
- * read it through the API. Functions of the parameters are methods, so that TypeScript accepts a specific workflow as a
- * general one.
+ * The definition of one workflow. The engine, the controller and events read it directly; the console and the command
+ * line read it through the API. Functions that receive the parameters are declared as methods, not as properties, so
+ * that TypeScript lets a specific `Workflow<P>` be assigned to the general `Workflow`.
  */
 export interface Workflow<Parameters extends OperationParameters = OperationParameters> {
   readonly name: Parameters['workflow'];
-  /** One sentence. */
+  /** A short description of the workflow. */
   readonly summary: string;
   /** Example parameters for docs/workflows.md. */
   readonly example: Parameters;
@@ -26,15 +26,15 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   outcome(parameters: Parameters): string;
   /** The controller that the request names, or null if it names none. */
   controller(parameters: Parameters): string | null;
-  /** The target if the request names no controller. Default: the leader. */
+  /** Chooses the target if the request names no controller. Without this method, the target is the leader. */
   chooseTarget?(facts: Facts): string | null;
   /** The controller that is to become a member, if there is one. It is probed before the checks. */
   candidate?(parameters: Parameters): string;
-  /** Whether a standalone controller can run it too. */
+  /** Whether a standalone controller can run this workflow too. */
   readonly worksAlone?: true;
   /** Additional facts that are expensive to gather, and that only some workflows need. */
   readonly needs?: 'mode' | 'restore' | 'adoption';
-  /** Fills in the parameters that the request left open. The operation keeps them when the leader changes. */
+  /** Fills in the parameters that the request left open. They are recorded, so a new leader uses the same values. */
   settle?(parameters: Parameters, facts: Facts, target: string): Parameters;
   /** The first few entities that the workflow would change, for display in the plan. */
   entities?(facts: Facts): OperationPlan['entities'];

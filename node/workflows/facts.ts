@@ -18,8 +18,8 @@ import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';
 
 /**
- * Gathers the facts that the checks of these parameters need. Asks the candidate or target itself; takes at most a few
- * seconds.
+ * Gathers the facts that the checks of a workflow need. It queries the candidate or target directly, and takes at most
+ * a few seconds.
  */
 export interface FactGatherer {
   gather(parameters: WorkflowParameters): Promise<Facts>;
@@ -38,7 +38,7 @@ export interface Facts {
   readonly gates: readonly RaisedGate[];
   /** The leader's view of replication to each other member. */
   readonly progress: readonly ProgressView[];
-  /** The last status of every controller that was heard, members or not. */
+  /** The last status received from each controller, whether or not it is a member. */
   readonly heard: readonly Heard[];
   /** The operation under way, if any. */
   readonly running: Operation | null;
@@ -50,7 +50,10 @@ export interface Facts {
   readonly mode?: ModeFacts | null;
   /** Facts for an adoption of routers; null for every other workflow. */
   readonly adoption?: AdoptionFacts | null;
-  /** Routers that are online, with the index of the list of controllers that each holds; null if it holds none yet. */
+  /**
+   * The routers that are online. `endpointsIndex` is the index of the list of controllers that the router holds, or
+   * null if it holds none yet.
+   */
   readonly routers: readonly {
     readonly id: string;
     readonly endpointsIndex: number | null;
@@ -75,7 +78,7 @@ export interface ModeFacts {
   readonly newestChangeAt: number | null;
   /** Subjects that a member uses and that NATS denies to this controller. */
   readonly deniedSubjects: readonly string[];
-  /** Limit of the NATS server that the controller is connected to. */
+  /** The `max_payload` of the NATS server that the controller is connected to. */
   readonly maxPayloadBytes: number;
 }
 
@@ -85,10 +88,10 @@ export interface AdoptionFacts {
   /** Routers that keep a model which this cluster does not have. */
   readonly routers: readonly {
     readonly id: string;
-    /** The id of the other cluster that the router follows; null if it follows this one, or does not say. */
+    /** The id of the other cluster that the router follows. Null if it follows this cluster, or reports no id. */
     readonly otherClusterId: string | null;
     readonly epoch: number;
-    /** Null if the router does not say. */
+    /** Number of entities in the router's model. Null if the router does not report it. */
     readonly entities: number | null;
   }[];
 }
@@ -119,7 +122,7 @@ export interface RestoreMember {
   readonly reason: string;
 }
 
-/** Progress of a member with the file, and its free space. */
+/** A member's progress in receiving the file for a restore, and its free disk space. */
 export interface RestoreAnswer {
   readonly state: 'missing' | 'receiving' | 'verifying' | 'ready' | 'failed';
   readonly receivedBytes: number;
@@ -150,7 +153,7 @@ export interface LeaderFacts {
   readonly commit: number;
   readonly version: string;
   readonly protocol: VersionRange;
-  /** A change of membership is not applied yet, or the configuration is joint. */
+  /** Whether a membership change is not applied yet, or the configuration is joint. */
   readonly changePending: boolean;
   readonly transferringTo: string | null;
   /** Bytes of model and log on the leader's disk. */
@@ -159,7 +162,7 @@ export interface LeaderFacts {
 
 export interface Heard {
   readonly status: NodeStatus;
-  /** Time since the status was heard, by the leader's monotonic clock. */
+  /** Time since the status was received, by the leader's monotonic clock. */
   readonly ageMs: number;
   /** Whether statuses of two incarnations alternate, which means that more than one process uses this id. */
   readonly twice: boolean;
@@ -178,16 +181,16 @@ export type Probe =
       readonly clusterId: string | null;
       readonly version: string;
       readonly protocol: VersionRange;
-      /** Difference between its clock and the leader's, corrected by half the round trip. */
+      /** The probed controller's clock minus the leader's, corrected by half the round trip. */
       readonly clockOffsetMs: number;
       readonly diskFreeBytes: number;
-      /** Median of several writes with a sync, done now in its data directory. */
+      /** Median duration of several synced writes in the controller's data directory, measured for this probe. */
       readonly syncLatencyMs: number;
-      /** Median of several round trips, done now. */
+      /** Median duration of several NATS round trips, measured for this probe. */
       readonly natsRoundTripMs: number;
-      /** Limit of the NATS server that it is connected to. */
+      /** The `max_payload` of the NATS server that the controller is connected to. */
       readonly maxPayloadBytes: number;
-      /** Subjects that it tried to use and NATS denied; null if it did not try. */
+      /** Subjects that NATS denied when the controller tested them. Null if it did not test them. */
       readonly deniedSubjects: readonly string[] | null;
     };
 
@@ -200,10 +203,10 @@ export function bestSuccessor(facts: Facts): string | null {
 
 /** A member that was silent for this long does not count as healthy. */
 export const contactHealthyMs = 2_000;
-/** A status older than this says nothing about the present state. */
+/** A status older than this is stale, and is not used as evidence of the current state. */
 export const statusFreshMs = 5_000;
 
-/** Whether this member could keep the cluster running, by the same rule as in the status. */
+/** Whether the member counts as healthy for the quorum, by the same rule as in the cluster's status. */
 export function isHealthy(facts: Facts, id: string): boolean {
   return inabilityIn(facts, id) === null;
 }

@@ -12,7 +12,7 @@ export function impactNow(facts: Facts): Impact {
   return impactWith(facts, {});
 }
 
-/** The effect of cutting a controller off. A voter keeps its vote, so the quorum stays the same. */
+/** The effect of disconnecting a controller. A voter stays in the configuration, so the quorum size does not change. */
 export function impactWithout(facts: Facts, node: string): Impact {
   const voters = votersOf(facts.configuration);
   return impactOf(voters.length, voters.filter((id) => id !== node && isHealthy(facts, id)).length);

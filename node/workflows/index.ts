@@ -1,8 +1,8 @@
 /**
- * Workflows: the operator's changes to a cluster as data (checks, steps and verifications, each with a stable name), and the
- * engine that runs them on the leader. An operation begins only after its checks pass, reports success only after a
- * verification has seen the effect, and survives the operator's terminal and a change of leader. Workflows reach the outside
- * world only through `Actions`, and never read a clock of their own.
+ * Workflows and the engine that runs them on the leader. A workflow describes an operator's change to a cluster as
+ * data: checks, steps and verifications, each with a stable name. An operation begins only after its checks pass, and
+ * reports success only after a verification has observed the effect. It continues if the operator's terminal closes or
+ * the leader changes. Workflows reach the outside world only through `Actions`, and never read a clock directly.
  */
 export * from './actions.js';
 export * from './all.js';

@@ -1,6 +1,6 @@
 /**
- * Join: a blank controller becomes a learner, catches up, and becomes a voter. If that fails, it is removed again, with the
- * reason.
+ * Join: a blank controller becomes a learner, catches up, and becomes a voter. If the join fails, the controller is
+ * removed again, and the operation records the reason.
  */
 import type { OperationParameters } from '../../messaging/index.js';
 import { formatCount } from '../../messaging/text/words.js';
@@ -15,12 +15,12 @@ import { changeMembership, failed, waitUntil } from './steps/waits.js';
 export const lagSmallMax = 500;
 /** The learner must stay caught up for this long, with steady contact, before it is promoted. */
 export const stabilisationMs = 1_000;
-/** A learner that makes no progress for this long will not catch up. */
+/** A learner that makes no progress for this long is considered stalled, and the join fails. */
 export const stallMaxMs = 30_000;
-/** The same limit during a snapshot, because writing one of a large model takes a while without visible progress. */
+/** The stall limit during a snapshot. It is longer because writing a snapshot of a large model shows no progress. */
 export const snapshotStallMaxMs = 180_000;
 export const catchUpMaxMs = 3_600_000;
-/** Long enough for a member that restarts at this moment on a slow machine. */
+/** Time limit of a verification. It is long enough for a member to restart on a slow machine. */
 export const verificationMaxMs = 60_000;
 /**
  * Contact is steady if the learner was heard within this time. The limit is well below `stabilisationMs`, so that a learner
@@ -54,7 +54,8 @@ export const addLearner: Step = {
     if (isMember(work)) return `${work.target} is a member already`;
     // Repeat the request to get the candidate's description, because the previous step may have run on another leader.
     const member = await work.actions.prepareCandidate(work.target);
-    // A gate may have been raised since the checks, but none is raised while this operation is under way.
+    // Check the gates again, because one may have been raised since the checks ran. None is raised during the
+    // operation.
     const [beyond] = gatesBeyond(work.actions.raisedGates(), member.protocol);
     if (beyond !== undefined) {
       throw failed(`the cluster has enabled ${beyond.gate}, which ${work.target} does not support`);
@@ -113,7 +114,7 @@ async function remindCandidate({ actions, target }: Work): Promise<void> {
   const status = actions.status(target)?.status;
   const hasForgotten = status?.state === 'blank' && status.clusterId === null;
   if (!hasForgotten || (actions.progress(target)?.match ?? 0) > 0) return;
-  // The answer does not matter, because the watch sees the learner's progress.
+  // Ignore the answer and any error, because `CatchUpWatch` observes whether the learner makes progress.
   await actions.prepareCandidate(target).catch(() => undefined);
 }
 
@@ -125,8 +126,8 @@ class CatchUpWatch {
   private closeSince: number | undefined;
 
   /**
-   * `goal`: last index of the log at the beginning. A learner without any entry does not count as caught up, however short
-   * the log.
+   * `goal` is the last index of the log when the watch begins. The learner must reach it, so that a learner without any
+   * entry does not count as caught up, however short the log.
    */
   constructor(
     now: number,

@@ -1,8 +1,9 @@
 /**
- * Operations that begin a history without a leader: a recovery on a survivor, and a new cluster from a file. They are not
- * requested like workflows. The controller concerned, or the command line on a data directory, performs the checks. Storage
- * then does the work in one commit, which includes the record of the operation, so all steps are already done when the record
- * can be read. The new leader only has to verify that it is the leader and the only voter.
+ * Operations that begin a timeline without a leader: a recovery on a surviving member, and a new cluster from a file.
+ * Unlike other operations, they are not requested from a leader. The controller concerned, or the command line on a
+ * data directory, performs the checks. Storage then does the work in one commit, which includes the record of the
+ * operation, so all steps are already done when the record can be read. The new leader only has to verify that it is
+ * the leader and the only voter.
  */
 import type { Beginning, Finding, Operation } from '../../messaging/index.js';
 import type { ParametersOf, Step, Verification, Workflow } from './definition.js';
@@ -83,7 +84,10 @@ export const leaderlessWorkflows: { readonly [Name in Beginning['workflow']]: Wo
   'new-cluster': newCluster,
 };
 
-/** The record that storage writes into the new history. Its steps are done by the time that anyone can read it. */
+/**
+ * Builds the record that storage writes into the new timeline. Its steps are marked as done, because they are finished
+ * by the time that the record can be read.
+ */
 export function beginningRecord(given: {
   readonly id: string;
   readonly parameters: Beginning;
@@ -91,7 +95,7 @@ export function beginningRecord(given: {
   readonly findings: readonly Finding[];
   /** Number of voters in the earlier cluster, and how many of them are reachable. Null if there was no cluster. */
   readonly before: { readonly voters: number; readonly healthyVoters: number } | null;
-  /** Details by name of the step. */
+  /** The detail text of each step, by step name. */
   readonly details?: Readonly<Record<string, string>>;
   readonly startedAt: number;
   readonly now: number;

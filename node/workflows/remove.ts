@@ -1,4 +1,4 @@
-/** Removal of a member: its data directory never serves again. A leader transfers leadership first. */
+/** Removal of a member, whose data directory can then never serve again. A leader transfers leadership first. */
 import { membersOf } from '../raft/index.js';
 import type { Actions } from './actions.js';
 import { cluster, member } from './checks/index.js';
@@ -7,7 +7,7 @@ import { impactWith } from './impact.js';
 import { handOver, successorOf } from './steps/leadership.js';
 import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
-/** A reachable member learns of its removal within moments. */
+/** Time limit for verifying a removal. A reachable member learns of its removal within moments. */
 export const knowsMaxMs = 30_000;
 /**
  * A member that has been silent for this long counts as unreachable. A member that is only restarting returns sooner, and is
@@ -37,7 +37,7 @@ const removeMember: Step = {
   run: async (work) => {
     const { target } = work;
     if (isGone(work)) return `${target} is not in the configuration`;
-    // This member may have been elected again meanwhile.
+    // Transfer leadership again if necessary, because the target may have been re-elected since the previous step.
     await handOverFirst(work);
     await work.recheck([cluster.quorumHealthy, member.votersRemain, member.quorumAfter, member.newestStateKept]);
     await changeMembership(work, [{ type: 'remove', id: target }], {
@@ -69,8 +69,8 @@ export const configurationWithoutIt: Verification = {
 };
 
 /**
- * Succeeds when the removed member knows of its removal. An absent member cannot act, and learns of it from the members when
- * it returns.
+ * Succeeds when the removed member knows of its removal, or is unreachable. An unreachable member can do no harm, and
+ * learns of its removal from the other members when it returns.
  */
 export const knowsIt: Verification = {
   name: 'knows-it',
@@ -79,8 +79,9 @@ export const knowsIt: Verification = {
 };
 
 /**
- * Resolves to a description of the result. @throws QuorateError if the controller is reachable and does not learn of its
- * removal
+ * Waits until the removed controller knows of its removal, or is unreachable, damaged or blank. Resolves to a
+ * description of the result.
+ * @throws QuorateError if the controller is reachable and does not learn of its removal
  */
 export async function untilItKnows(work: Work, target: string): Promise<string> {
   const { actions } = work;

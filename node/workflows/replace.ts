@@ -55,7 +55,7 @@ const exchange: Step = {
     const isThere = () => isExchanged(work);
     if (isThere()) return `${newMember} is a ${role}, ${node} is not in the configuration`;
     if (!membersOf(now()).includes(newMember)) throw failed(`${newMember} is not a learner any more`);
-    // The old member may have been elected again meanwhile.
+    // Transfer leadership again if necessary, because the old member may have been re-elected since the previous step.
     await handOverFirst(work);
     // If the joint configuration is already committed, the rest of the change can no longer be stopped.
     if (now().votersOutgoing.length === 0) {
@@ -74,7 +74,8 @@ const exchange: Step = {
     );
     return `${newMember} is a ${role}, ${node} is no longer in the configuration`;
   },
-  // The old member cannot come back, and removing the new one as well would leave too few voters.
+  // A committed replacement cannot be undone: the old member cannot come back, and removing the new member as well
+  // would leave too few voters.
   undo: async (work) => {
     const { node, with: newMember } = replaceOf(work.parameters);
     if (isExchanged(work)) throw failed(`${newMember} has replaced ${node}`, resumeRemedy);

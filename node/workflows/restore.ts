@@ -1,7 +1,7 @@
 /**
- * Restore: one committed entry replaces the model on all members with the model of a file. The preparations need no undo:
- * the staged file lies beside the model, and the pause of writes ends with the operation, whoever leads. The backup is taken
- * after writes are paused, so that it holds every acknowledged write.
+ * Restore: one committed entry replaces the model on all members with the model of a file. The preparations leave the
+ * model unchanged: the staged file is stored separately, and the pause of writes ends with the operation, even if the
+ * leader changes. The backup is taken after writes are paused, so that it contains every acknowledged write.
  */
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
@@ -26,7 +26,9 @@ export const stageStallMaxMs = 60_000;
 export const stageNobodyMaxMs = 10_000;
 /** Time limit for committing the entry. Without a quorum, the outcome stays unknown. */
 export const switchMaxMs = 120_000;
-/** The leader waits this long for others to exchange their models; the verifications check slower ones later. */
+/**
+ * The leader waits this long for the other members to switch their models. The verifications check slower ones later.
+ */
 export const othersMaxMs = 120_000;
 export const verificationMaxMs = 600_000;
 
@@ -137,7 +139,7 @@ function inWords(id: string, answer: RestoreAnswer | null): string {
 export const pauseWrites: Step = {
   name: pauseStep,
   title: () => 'Pause writes; clients retry by themselves',
-  // The replicated record of this running step pauses writes on every member.
+  // There is nothing to do here: every member pauses writes when it applies the record that shows this step as running.
   run: async ({ actions }) => `no write was accepted after ${formatPosition(actions.position())}`,
 };
 
@@ -203,7 +205,7 @@ export const resumeWrites: Step = {
   name: resumeStep,
   title: () => 'Resume writes',
   noReturn: restored,
-  // The replicated record of this step ends the pause.
+  // There is nothing to do here: the replicated record of this step ends the pause.
   run: async () => 'writes are accepted again',
 };
 

@@ -1,4 +1,7 @@
-/** Revocation of a controller's key. A member keeps its vote, so the others must have a quorum without it. */
+/**
+ * Revocation of a controller's key. A voter stays in the configuration, so the other voters must have a quorum without
+ * it.
+ */
 import type { ParametersOf, Verification, Workflow } from './definition.js';
 import { impactWithout } from './impact.js';
 import { connectionMaxMs, isCutOff, keyChecks, keySteps, repeatRemedy, serversRefuseKey } from './steps/keys.js';

@@ -12,7 +12,8 @@ import { changeMembership, failed } from './steps/waits.js';
 /** Adapts a step or verification of a join to a member that gets this role. */
 function as<Part extends Step | Verification>(role: 'voter' | 'learner', part: Part): Part {
   const run = (work: Work) => part.run({ ...work, parameters: { workflow: 'join', node: work.target, role } });
-  // A join undoes its steps by removing the new member. This one was a member before, so it stays.
+  // Drop `undo`: a join undoes its steps by removing the new member, but this target was already a member and must
+  // stay.
   return { ...part, applies: undefined, undo: undefined, run };
 }
 
@@ -60,7 +61,7 @@ const demoteMember: Step = {
     };
     if (isThere()) return `${target} is a learner`;
     if (!actions.configuration().voters.includes(target)) throw failed(`${target} is no longer a member`);
-    // The member may have been elected again meanwhile.
+    // Transfer leadership again if necessary, because the member may have been re-elected since the previous step.
     await handOverFirst(work);
     await work.recheck([cluster.quorumHealthy, member.votersRemain, member.quorumAfter, member.newestStateKept]);
     await changeMembership(work, [{ type: 'addLearner', id: target }], {

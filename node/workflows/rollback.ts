@@ -38,7 +38,7 @@ const removeOthers: Step = {
   run: async (work) => {
     const { actions, target } = work;
     const others = othersOf(work);
-    // Another member may have been elected meanwhile.
+    // Transfer leadership again if another member has been elected since the step `take-lead`.
     const { leader } = actions.leadership();
     if (leader !== target && leader !== null) await handOver(work, leader, () => target);
     await work.recheck([cluster.quorumHealthy]);

@@ -110,7 +110,7 @@ const hearsQuorum: Verification = {
   },
 };
 
-/** The member's version and incarnation before its upgrade, to recognise that a new process has come back. */
+/** The member's version and incarnation before its upgrade, which are used to detect that it has restarted. */
 function runningNow(facts: Facts, node: string): Extract<WorkflowParameters, { workflow: 'upgrade' }>['from'] {
   const heard = heardOf(facts, node);
   if (heard === undefined) return null;

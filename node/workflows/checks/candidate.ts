@@ -1,6 +1,6 @@
 /**
- * Checks of a controller that is to join. The candidate answers questions, and its clock, disk and connection are measured,
- * because it will serve with them.
+ * Checks of a candidate, which is a controller that is about to join. The leader probes the candidate, and measures its
+ * clock, disk and NATS connection, because the candidate will depend on them as a member.
  */
 
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
@@ -17,7 +17,7 @@ export const clockOffsetFailMs = 10_000;
 export const syncLatencyWarnMs = 20;
 /** With a slower sync, the answer to an append may take longer than an election timeout. */
 export const syncLatencyFailMs = 150;
-/** Space for the present data, a snapshot that is being received, and growth. */
+/** Free space needed, as a multiple of the leader's data size: for the data, a snapshot being received, and growth. */
 export const diskFactor = 3;
 export const diskFreeMinBytes = 256 * 1024 * 1024;
 

@@ -1,4 +1,7 @@
-/** A check is one named question that a workflow asks before it changes anything. Pure: it turns facts into a finding. */
+/**
+ * A check is a named precondition that a workflow evaluates before it changes anything. It is a pure function from
+ * facts to a finding.
+ */
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
 import { plural } from '../../../messaging/text/words.js';
 import type { Facts } from '../facts.js';
@@ -16,7 +19,7 @@ export interface Check {
 
 export interface Subject {
   readonly parameters: WorkflowParameters;
-  /** The controller concerned; empty if a transfer found no successor. */
+  /** Id of the controller that the check is about. Empty if a leadership transfer found no successor. */
   readonly target: string;
   /** How many failures the cluster tolerates after the operation. */
   readonly after: Impact;
@@ -32,7 +35,7 @@ export const ok = (sentence: string): Answer => ({ outcome: 'ok', sentence });
 export const warn = (sentence: string, remedy?: string): Answer => ({ outcome: 'warn', sentence, remedy });
 export const fail = (sentence: string, remedy?: string): Answer => ({ outcome: 'fail', sentence, remedy });
 
-/** `2 of 3 voters are healthy, 2 are needed`. */
+/** Describes the quorum, for example `2 of 3 voters are healthy, 2 are needed`. */
 export function quorumInWords({ voters, healthyVoters, quorum }: Impact): string {
   return `${healthyVoters} of ${plural(voters, 'voter')} ${healthyVoters === 1 ? 'is' : 'are'} healthy, ${quorum} ${quorum === 1 ? 'is' : 'are'} needed`;
 }

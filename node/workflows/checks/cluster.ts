@@ -1,11 +1,11 @@
-/** Checks of the present cluster, before every change of membership or leadership. */
+/** Checks of the cluster's current state, which run before every change of membership or leadership. */
 import { shellOperands } from '../../../messaging/text/shell-word.js';
 import { plural } from '../../../messaging/text/words.js';
 import { heardNow, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';
 
-/** More voters slow every write down and hardly add safety. */
+/** Recommended maximum number of voters. More voters slow every write down and hardly add safety. */
 export const votersSensibleMax = 7;
 
 export const leaderCommittedInTerm: Check = {
@@ -59,7 +59,9 @@ export const noTransferRunning: Check = {
       : fail(`leadership is being transferred to ${leader.transferringTo}`),
 };
 
-/** Fails if there are two clusters with one name, for example because controllers formed their own beside the real one. */
+/**
+ * Warns if two clusters use the same name, for example because some controllers formed a second cluster of their own.
+ */
 export const oneCluster: Check = {
   name: 'one-cluster',
   remedy:
@@ -74,7 +76,7 @@ export const oneCluster: Check = {
   },
 };
 
-/** All members share the model's timeline; a different one means that somebody restored a single member. */
+/** Checks that all members are on the same timeline. A different timeline means that a single member was restored. */
 export const oneTimeline: Check = {
   name: 'one-timeline',
   remedy:

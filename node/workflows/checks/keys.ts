@@ -1,4 +1,4 @@
-/** Checks that run before a controller loses a key. */
+/** Checks that run before a controller's key is revoked or rotated. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { OperationParameters } from '../../../messaging/index.js';
 import { isVoter } from '../../raft/index.js';
@@ -7,7 +7,7 @@ import { type Check, fail, ok, quorumInWords } from './check.js';
 
 const keysGate: FeatureGate = 'key-operations';
 
-/** Whether the controller is left without a valid key. */
+/** Whether the operation leaves the controller without a valid key. */
 export function cutsOff(parameters: OperationParameters): boolean {
   return parameters.workflow === 'rotate-key' ? parameters.cutsOff : parameters.workflow === 'revoke-key';
 }

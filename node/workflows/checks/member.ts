@@ -1,4 +1,4 @@
-/** Checks of a member that is to be removed, or to lead. */
+/** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
 import { shellOperands } from '../../../messaging/text/shell-word.js';
@@ -18,7 +18,10 @@ import {
 import { impactNow } from '../impact.js';
 import { type Check, fail, milliseconds, ok, quorumInWords, warn } from './check.js';
 
-/** With a larger lag, the new leader would keep writers waiting while it catches up. */
+/**
+ * Maximum lag, in entries, of the target of a leadership transfer. With a larger lag, writes would stall while the
+ * target catches up.
+ */
 export const transferLagMax = 1_000;
 const routersNamedMax = 5;
 
@@ -184,7 +187,7 @@ export const routersKeepController: Check = {
   },
 };
 
-// ------------------------------------------------------------------------------------------------------- to lead
+// ------------------------------------------------------------------------------------ checks of the next leader
 
 export const targetIsVoter: Check = {
   name: 'target-is-voter',

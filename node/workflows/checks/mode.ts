@@ -56,8 +56,8 @@ export const diskSpace: Check = {
 };
 
 /**
- * A standalone controller has no members to compare its clock with. It uses earlier timestamps, and any other controllers that
- * it hears.
+ * Checks the clock. A standalone controller has no members to compare its clock with, so the check uses the timestamp
+ * of the model's newest change, and the statuses of any other controllers.
  */
 export const clockRight: Check = {
   name: 'clock',

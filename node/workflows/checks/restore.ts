@@ -116,7 +116,7 @@ export const whatIsLost: Check = {
   ),
 };
 
-/** `Restores 1, changes 4, deletes 1 (2 identities, 4 services)` */
+/** Summarises the differences, for example `Restores 1, changes 4, deletes 1 (2 identities, 4 services)`. */
 function inWords(differences: readonly KindDifference[]): string {
   const sum = (of: 'added' | 'changed' | 'removed'): string =>
     formatCount(differences.reduce((all, difference) => all + difference[of], 0));

@@ -22,7 +22,7 @@ export type CancelVerdict =
   | { readonly type: 'nothing-to-do' }
   | { readonly type: 'refused'; readonly error: QuorateError };
 
-/** `workflow` is undefined if this build does not know it. */
+/** Decides whether the operation can be cancelled. `workflow` is undefined if this build does not know the workflow. */
 export function judgeCancel(
   workflow: Workflow | undefined,
   operation: Operation,
@@ -114,7 +114,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
   return { type: operation.error?.details?.['takenBack'] === false ? 'back' : 'anew' };
 }
 
-/** Bound on resumptions, because each is kept in the record. */
+/** Maximum number of resumptions. There is a limit because each resumption is stored in the operation's record. */
 export const resumptionsMax = 20;
 
 /** The record of the resumed operation. For `anew`, it contains the current findings of the checks. */
@@ -151,7 +151,7 @@ export function resumed(
         state: 'running',
         error: null,
         steps: operation.steps.map((step) => (step.state === 'done' ? step : pendingAgain(step))),
-        // Earlier observations may be outdated.
+        // Repeat all verifications, because their earlier results may be outdated.
         verifications: operation.verifications.map(pendingAgain),
       };
     case 'back':
@@ -159,7 +159,7 @@ export function resumed(
   }
 }
 
-/** Number of starts from the beginning. */
+/** How many times the operation has started from its first step, including the original start. */
 export function attemptOf({ resumptions = [] }: Operation): number {
   return 1 + resumptions.filter(({ how }) => how === 'anew').length;
 }

@@ -1,8 +1,8 @@
 /**
- * Handles an operation of a newer version whose workflow this leader does not know. If the leader ignored it, it would run
- * for ever and block all others; if the leader carried out only the known part, it would break the operation. So leadership
- * moves to a voter that knows the workflow. If there is none, the operation waits, the operator is told, and the leader
- * looks again later.
+ * Handles an operation that a newer version began, and whose workflow this leader does not know. If the leader ignored
+ * the operation, it would run forever and block all others. If the leader ran only the steps that it knows, it would
+ * break the operation. So the leader transfers leadership to a voter that knows the workflow. If there is no such
+ * voter, the leader raises an alarm and tries again later, while the operation waits.
  */
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { Operation } from '../../../messaging/schemas/operations.js';
@@ -11,7 +11,7 @@ import type { Workflow } from '../definition.js';
 
 /** Interval between searches for a voter that knows the workflow, and the time limit for a leadership transfer. */
 const lookEveryMs = 1_000;
-/** A voter that was not heard for longer may be gone. */
+/** A voter whose last status is older than this may be down, and is not chosen. */
 const heardWithinMs = 5_000;
 
 /** Whether this build knows every step in the record, because an unknown step must not be skipped. */
@@ -26,9 +26,9 @@ export interface Voter {
 }
 
 /**
- * Chooses the voter that is most likely to know the workflow. That is the last runner, unless its version is now older than
- * this controller's. Otherwise it is the voter with the newest version, if that is newer than this controller's. With these
- * rules, leadership never moves back and forth. Pure.
+ * Chooses the voter that is most likely to know the workflow. This is the controller that last ran the operation,
+ * unless its version is now older than this controller's. Otherwise it is the voter with the newest version, if that
+ * version is newer than this controller's. With these rules, leadership never moves back and forth. Pure.
  */
 export function likeliestToKnow(
   operation: Pick<Operation, 'runner'>,
@@ -44,14 +44,14 @@ export function likeliestToKnow(
   return newest[0]?.id ?? null;
 }
 
-/** Makes one attempt, and waits until the next. */
+/** Makes one attempt to transfer leadership to a voter that knows the workflow, then waits until the next is due. */
 export async function handOn(actions: Actions, self: string, operation: Operation, signal: AbortSignal): Promise<void> {
   const ours = { id: self, protocol: actions.protocol() };
   const to = likeliestToKnow(operation, ours, heardVoters(actions, self));
   if (to === null) actions.tellUnknown(operation);
   else await actions.transferLeadership(to).catch((error: unknown) => actions.reportError(error, handingOver(to)));
   await actions.sleep(lookEveryMs, signal);
-  // The transfer was attempted, and this controller still leads.
+  // If this controller still leads, no transfer has succeeded, so raise the alarm.
   if (!signal.aborted && actions.leadership().leading) actions.tellUnknown(operation);
 }
 

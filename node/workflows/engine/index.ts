@@ -42,11 +42,11 @@ export class OperationEngine {
   constructor(
     private readonly actions: Actions,
     private readonly self: string,
-    /** Workflows of this build. */
+    /** The workflows that this build knows. */
     private readonly known: Partial<Record<string, Workflow>> = { ...workflows, ...leaderlessWorkflows },
   ) {}
 
-  /** Id of the operation that runs here. */
+  /** Id of the operation that this controller is running, or null. */
   running(): string | null {
     return this.run?.id ?? null;
   }
@@ -57,10 +57,10 @@ export class OperationEngine {
   }
 
   /**
-   * Resolves to the record once it is replicated; the operation then runs by itself. `id` is the request id, so that a retry
-   * finds the operation that the first request began.
-   * @throws QuorateError `check-failed` with the findings, `operation-running`, or the error that prevented the record from
-   * being written
+   * Starts an operation, and resolves to its record once that is replicated. The operation then runs in the background.
+   * `by.id` is the request id, so that a retry finds the operation that the first request began.
+   * @throws QuorateError `check-failed` with the findings, `operation-running`, or the error that prevented the record
+   * from being written
    */
   async start(given: WorkflowParameters, by: Requester & { readonly id: string }): Promise<Operation> {
     const known = this.actions.operationRecord(by.id);
@@ -95,7 +95,9 @@ export class OperationEngine {
     return operation;
   }
 
-  /** Call this when the controller becomes leader: resumes any operation under way. Harmless at any other time. */
+  /**
+   * Continues the unfinished operation, if any. Call this when the controller becomes leader; other calls are harmless.
+   */
   resume(): void {
     if (this.driving !== undefined && !this.driving.stopper.signal.aborted) return;
     const before = this.driving?.ended;
@@ -111,13 +113,15 @@ export class OperationEngine {
     this.driving = { stopper, ended };
   }
 
-  /** Call this when leadership is lost, and before stopping. Resolves when no operation runs here any more. */
+  /**
+   * Call this when leadership is lost, and before shutdown. Resolves when this controller no longer runs an operation.
+   */
   async stop(): Promise<void> {
     this.driving?.stopper.abort();
     await this.driving?.ended;
   }
 
-  /** Resolves when no operation runs here any more. */
+  /** Resolves when this controller no longer runs an operation. */
   async idle(): Promise<void> {
     await this.driving?.ended;
   }
@@ -178,7 +182,8 @@ export class OperationEngine {
   }
 
   /**
-   * Resumes a failed operation, or drives one that has halted. With `by.requestId` a retry has no second effect.
+   * Resumes a failed operation, or restarts the run of an unfinished one that has halted. A retry with the same
+   * `by.requestId` has no further effect.
    * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `operation-running`, `gate-closed`
    */
   async resumeOperation(id: string, by: Requester & { readonly requestId: string }): Promise<Operation> {
@@ -217,8 +222,9 @@ export class OperationEngine {
   }
 
   /**
-   * Only a leader knows the progress of the members, so the facts count only if this controller has led all the while.
-   * @throws QuorateError `not-leader`, after which the client asks the present leader
+   * Gathers the facts for the checks. Only a leader knows the progress of the members, so the facts are valid only if
+   * this controller was the leader the whole time.
+   * @throws QuorateError `not-leader`, after which the client retries with the current leader
    */
   private async gather(parameters: WorkflowParameters): Promise<Facts> {
     const { term } = this.actions.leadership();
@@ -271,8 +277,8 @@ export class OperationEngine {
   }
 
   /**
-   * Waits until everything in the log is applied: it may hold records proposed by an earlier leader, or by an earlier run
-   * here.
+   * Waits until the whole log is applied, because it may contain operation records that were proposed by an earlier
+   * leader, or by an earlier run on this controller.
    */
   private async settle(signal: AbortSignal): Promise<void> {
     const goal = this.actions.log().lastIndex;
@@ -311,8 +317,9 @@ const generalChecks: ReadonlySet<Check> = new Set([
 ]);
 
 /**
- * Accepts a repeated request if its parameters match, apart from those that the leader chose. @throws QuorateError
- * `invalid-request`
+ * Returns the existing operation for a repeated request if the parameters match, apart from those that the leader
+ * chose.
+ * @throws QuorateError `invalid-request`
  */
 function repeated(operation: Operation, given: WorkflowParameters): Operation {
   const held: Readonly<Record<string, unknown>> = operation.parameters;

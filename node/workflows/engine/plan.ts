@@ -24,7 +24,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
   return { check: check.name, outcome, sentence, remedy: outcome === 'ok' ? '' : (remedy ?? check.remedy) };
 }
 
-/** `only`: runs just these checks. */
+/** Runs the workflow's checks on the facts, and returns the plan. If `only` is given, other checks are skipped. */
 export function planFrom(given: WorkflowParameters, facts: Facts, only?: ReadonlySet<Check>): OperationPlan {
   const workflow = workflowOf(given);
   const target = targetOf(given, facts);

@@ -1,4 +1,4 @@
-/** Pure changes of an operation's record. */
+/** Pure functions that create and update an operation's record. */
 import type {
   Finding,
   Impact,

@@ -39,7 +39,7 @@ export class Run {
   private writtenAt = Number.NEGATIVE_INFINITY;
   /** The `updatedAt` values of all writes with an unknown outcome since the last successful write. */
   private readonly unsure = new Set<number>();
-  /** The last `updatedAt`; each value is used once. */
+  /** The `updatedAt` of the last write attempt. Each attempt uses a higher value, which identifies it. */
   private stampedAt: number;
   /** Whether a cancellation may interrupt the present step. */
   private cancellable = false;
@@ -118,7 +118,7 @@ export class Run {
     } catch (error) {
       if (error instanceof OwnershipLost) throw error;
       const detail = error instanceof Cancelled ? 'cancelled' : toQuorateError(error).message;
-      // Written together with the change to `rolling-back` that follows.
+      // Update only the local copy. The caller writes it together with the change to `rolling-back`.
       this.operation = withStep(this.operation, part, one.name, {
         state: 'failed',
         detail,
@@ -165,11 +165,11 @@ export class Run {
     if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();
     if (!this.cancellable) return;
     if (this.operation.cancellation !== undefined) throw new Cancelled();
-    // The controller that accepted the cancellation wrote it into the record, so the next run continues from there.
+    // A cancellation was written into the stored record. End this run, so that the next one starts from that record.
     if (this.actions.operationRecord(this.id)?.operation.cancellation !== undefined) throw new OwnershipLost();
   }
 
-  /** An action that fails because leadership was lost does not count as a failure of the step. */
+  /** Awaits a step. If it fails after leadership was lost, the run ends, and the step is not recorded as failed. */
   private async guard<Result>(work: Promise<Result>): Promise<Result> {
     try {
       return await work;
@@ -200,7 +200,7 @@ export class Run {
     await this.attempt(withStep(this.operation, part, running.step, { detail }));
   }
 
-  /** Writes the record, and repeats that until it succeeds or this controller may no longer write it. */
+  /** Writes the record, and retries until the write succeeds or this controller may no longer write it. */
   private async write(next: Operation): Promise<void> {
     while (!(await this.attempt(next))) await this.actions.sleep(putRetryMs, this.signal);
   }

@@ -1,6 +1,7 @@
 /**
- * The parts that the revocation and the rotation of a controller's key share. Controllers cannot revoke, so the operator's
- * command does that when its step runs. The command repeats its report until the operation ends, and so reaches a new leader too.
+ * Checks and steps shared by the revocation and the rotation of a controller's key. Controllers cannot revoke keys, so
+ * the operator's command does it while the leader waits in the revoke step. The command republishes its report until
+ * the operation ends, so that a new leader receives it too.
  */
 import { type KeyReport, revokeStepName } from '../../../messaging/schemas/operations.js';
 import { cluster, keys } from '../checks/index.js';
@@ -9,9 +10,12 @@ import { contactHealthyMs } from '../facts.js';
 import { transferLeadership } from '../remove.js';
 import { failed, waitUntil } from './waits.js';
 
-/** A command that is silent for this long has ended. Its operation must not block all others. */
+/**
+ * If the command sends no report for this long, it is assumed to have exited. The operation then fails, so that it does
+ * not block all others.
+ */
 export const commandSilenceMaxMs = 15_000;
-/** A switch of keys, a reload command and the tests of the servers together take less. */
+/** Time limit for the command. It covers switching keys, running a reload command and testing the NATS servers. */
 export const revocationMaxMs = 180_000;
 export const connectionMaxMs = 15_000;
 
@@ -24,7 +28,7 @@ export const keyChecks = [
   keys.quorumRemains,
 ];
 
-/** A revocation is first saved in the folder of the keys, and a push brings it from there to the servers. */
+/** A revocation is first saved in the folder of the keys, and `quorate auth push` sends it to the NATS servers. */
 const pushRemedy = 'When all NATS servers run, use `quorate auth push` on the machine with the keys.';
 export const repeatRemedy =
   'On the machine with the keys, run `quorate auth push`, which completes a revocation that was saved. If `quorate auth list` still shows the old key, repeat the command.';
@@ -74,7 +78,7 @@ const revoke: Step = {
   },
 };
 
-/** A controller that switches to a new key transfers its leadership itself. */
+/** Leadership is transferred only if the target is cut off. A leader that switches to a new key transfers it itself. */
 export const keySteps: readonly Step[] = [{ ...transferLeadership, applies: keys.cutsOff }, checkQuorum, revoke];
 
 export const serversRefuseKey: Verification = {
@@ -87,14 +91,16 @@ export const serversRefuseKey: Verification = {
   },
 };
 
-/** The times since the leader last heard the controller's status, and its replication if it is a member. */
+/** The time since the leader last received the target's status and, if it is a member, since its last Raft contact. */
 export function silencesOf({ actions, target }: Work): readonly number[] {
   const progress = actions.progress(target);
   const ofStatus = actions.status(target)?.ageMs ?? Number.POSITIVE_INFINITY;
   return progress === undefined ? [ofStatus] : [ofStatus, progress.lastContactMs ?? Number.POSITIVE_INFINITY];
 }
 
-/** Whether the controller is silent for long enough that the checks of the next operation do not count it. */
+/**
+ * Whether the target has been silent for so long that the checks of the next operation will not count it as healthy.
+ */
 export function isCutOff(work: Work): boolean {
   return silencesOf(work).every((silentMs) => silentMs > contactHealthyMs);
 }

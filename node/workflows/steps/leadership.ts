@@ -3,7 +3,9 @@ import { votersOf } from '../../raft/index.js';
 import type { Work } from '../definition.js';
 import { failed, isPassing, waitUntil } from './waits.js';
 
-/** Time for one attempt: the core gives up after an election timeout, and then the step tries again. */
+/**
+ * Time limit for one attempt. The Raft core abandons a transfer after an election timeout, and the step then retries.
+ */
 export const transferAttemptMs = 2_000;
 export const transferAttemptsMax = 3;
 
@@ -22,7 +24,7 @@ export async function handOver(work: Work, from: string, to: () => string | null
     await work.say(
       `transferring leadership to ${successor}${attempt === 1 ? '' : `, attempt ${attempt} of ${transferAttemptsMax}`}`,
     );
-    // A former leader would forward the request, and depose its successor.
+    // Check leadership again, because a former leader would forward the transfer request and so depose its successor.
     work.checkpoint();
     last = `${successor} did not take over`;
     try {
@@ -33,7 +35,7 @@ export async function handOver(work: Work, from: string, to: () => string | null
     const deadline = actions.now() + transferAttemptMs;
     await waitUntil(work, {
       forMs: transferAttemptMs,
-      // A failed attempt is followed by the next one.
+      // Reaching the deadline ends the wait without an error, so that the next attempt follows.
       until: () =>
         actions.leadership().leader !== from || actions.now() >= deadline || `waiting for ${successor} to take over`,
       otherwise: () => failed(last),

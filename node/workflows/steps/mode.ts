@@ -1,8 +1,8 @@
 /**
- * Steps shared by a migration and a rollback. The same model continues on a new timeline, with the other index type. Writes are
- * paused only around the switch itself (the record pauses them, see `pausesWrites`). Routers continue by the mapping that the
- * switch records, and are verified afterwards. If the controller stops at any step, it restarts in its old or its new mode, and
- * the operation continues.
+ * Steps shared by a migration and a rollback. The same model continues on a new timeline, with the other index type.
+ * Writes are paused only around the switch itself (the operation's record pauses them, see `pausesWrites`). The switch
+ * records a mapping from the old position to the new one, which lets routers keep their model; they are verified
+ * afterwards. If the controller stops at any step, it restarts in its old or its new mode, and the operation continues.
  */
 
 import type { QuorateError } from '../../../messaging/errors.js';
@@ -16,7 +16,10 @@ import { backupName, failed, pollIntervalMs, waitUntil } from './waits.js';
 
 export { pauseWrites } from '../restore.js';
 
-/** Changes are published as soon as they are applied. If that takes longer, NATS is not reachable. */
+/**
+ * Time limit for publishing all changes. They are published as soon as they are applied, so a timeout means that NATS
+ * is not reachable.
+ */
 export const publishedMaxMs = 30_000;
 /** The step waits this long for routers; the verification checks slower ones later. */
 export const followMaxMs = 10_000;
@@ -25,7 +28,7 @@ export const followMaxMs = 10_000;
  * there may be thousands of routers on busy machines.
  */
 export const arrivedStillMaxMs = 120_000;
-/** Time limit in total, which grows with the number of routers. */
+/** Total time limit of the verification, which grows with the number of routers. */
 export function arrivedMaxMs(routers: number): number {
   return 300_000 + routers * 100;
 }
@@ -137,7 +140,10 @@ export const routersArrived: Verification = {
   },
 };
 
-/** Measures how long routers have made no progress: none was newly heard, moved to the new timeline, or was verified. */
+/**
+ * Measures how long routers have made no progress. Progress means that another router has connected, moved to the new
+ * timeline, or been verified.
+ */
 class Movement {
   #furthest = -1;
   #movedAt: number;

@@ -1,4 +1,7 @@
-/** The timeline that an operation begins. Its id follows from the record, so any leader can tell whether it has begun. */
+/**
+ * The id of the timeline that an operation begins. It is derived from the record, so that any leader can check whether
+ * that timeline has begun.
+ */
 import { createHash } from 'node:crypto';
 import type { Work } from '../definition.js';
 

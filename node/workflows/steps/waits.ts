@@ -1,4 +1,4 @@
-/** Functions with which steps wait and propose, always with a time limit and a report of progress. */
+/** Helpers for steps that wait or propose changes. Each has a time limit and reports progress. */
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Member } from '../../../messaging/index.js';
@@ -19,20 +19,23 @@ export function failed(sentence: string, remedy?: string): QuorateError {
 export const resumeRemedy =
   'Fix the cause, then continue the operation: `quorate operations resume ID`. See it with `quorate operations show ID`.';
 
-/** Each attempt has its own backup, because writes go on between attempts and the newest backup must hold them. */
+/**
+ * File name of an operation's backup. Each attempt has its own backup, because writes continue between attempts and the
+ * newest backup must contain them.
+ */
 export function backupName({ operation, parameters }: Pick<Work, 'operation' | 'parameters'>): string {
   const again = operation.attempt === 1 ? '' : `-${operation.attempt}`;
   return `before-${parameters.workflow}-${operation.id}${again}.snapshot`;
 }
 
 export interface Wait {
-  /** Time limit from the beginning; it may grow with the awaited work. */
+  /** Time limit, measured from the start of the wait. A function lets the limit grow with the awaited work. */
   readonly forMs: number | (() => number);
   /** The polling interval. Defaults to {@link pollIntervalMs}. */
   readonly everyMs?: () => number;
   /** True when the goal is reached; otherwise a description of the present state. */
   readonly until: () => true | string | Promise<true | string>;
-  /** The error after the time limit; `last` is the last description. */
+  /** Creates the error for a timeout. `last` is the last description that `until` returned. */
   readonly otherwise: (last: string) => QuorateError;
 }
 
@@ -50,8 +53,8 @@ export async function waitUntil(work: Work, wait: Wait): Promise<void> {
 }
 
 /**
- * Temporary refusals and unknown outcomes. `checkpoint` decides whether leadership is really lost, because a leader may lose
- * it and win it again.
+ * Error codes of temporary refusals and unknown outcomes, after which a step retries. They include the loss of
+ * leadership, because a leader may win it again; `checkpoint` decides whether it is really lost.
  */
 const passing: ReadonlySet<string> = new Set([
   'change-pending',
