@@ -35,7 +35,7 @@ export interface RoutersArrived {
   readonly verified: number;
   readonly waitingFor: readonly string[];
   readonly different: readonly string[];
-  /** Whether this process has listened long enough to have heard every connected router. */
+  /** Whether this process has been listening long enough to have received a heartbeat from every connected router. */
   readonly heardAll: boolean;
 }
 
@@ -73,7 +73,7 @@ export interface Actions extends FactGatherer {
    * Proposes a membership change, and resolves when this member has applied it. `members` describes the added members.
    */
   proposeConfChange(change: ConfChange, members: readonly Member[]): Promise<void>;
-  /** Resolves when the transfer has begun; {@link leadership} shows whether it succeeds. */
+  /** Starts a leadership transfer, and resolves when it has begun. {@link leadership} shows whether it succeeds. */
   transferLeadership(to: string): Promise<void>;
   /**
    * Asks a member, possibly this one, for its progress with the file for a restore. If `fetchFrom` is set, also
@@ -118,8 +118,8 @@ export interface Actions extends FactGatherer {
   /** Checks whether the connected routers hold the present model. */
   routersArrived(except: readonly string[]): Promise<RoutersArrived>;
   /**
-   * Whether a removed controller reports that it knows of its removal. `away`: it does not answer; `damaged`: it is out of
-   * service; `blank`: it has lost its directory.
+   * Asks a removed controller whether it knows of its removal. The result is `away` if it does not answer, `damaged` if
+   * it is out of service, and `blank` if it has lost its data directory.
    */
   knowsRemoved(node: string): Promise<'knows' | 'not-yet' | 'away' | 'damaged' | 'blank'>;
 

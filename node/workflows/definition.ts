@@ -96,8 +96,8 @@ export interface Work {
   /** Throws if the step must stop, because leadership was lost or a cancellation was accepted. */
   readonly checkpoint: () => void;
   /**
-   * Reports the progress of the step. The longer the step takes, the less often the record is replicated: see {@link
-   * progressIntervalMs}.
+   * Reports the progress of the step. The longer the step takes, the less often the record is replicated (see
+   * `progressIntervalMs`).
    */
   readonly say: (detail: string) => Promise<void>;
   /**
@@ -105,7 +105,7 @@ export interface Work {
    * a check fails.
    */
   readonly recheck: (checks: readonly Check[]) => Promise<void>;
-  /** Waits for the given time. Returns early if {@link checkpoint} would throw. */
+  /** Waits for the given time. Returns early if the engine is stopped, for example because leadership was lost. */
   readonly pause: (durationMs: number) => Promise<void>;
 }
 

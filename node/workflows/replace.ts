@@ -59,7 +59,7 @@ const exchange: Step = {
     await handOverFirst(work);
     // If the joint configuration is already committed, the rest of the change can no longer be stopped.
     if (now().votersOutgoing.length === 0) {
-      // The new member may have failed since the last check, and must not take the old one's place then.
+      // Check again that the new member is caught up. If it has failed meanwhile, it must not replace the old member.
       await catchUp.run(joining(work));
       await work.recheck([cluster.quorumHealthy, member.quorumAfter, member.newestStateKept]);
     }

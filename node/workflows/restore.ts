@@ -124,7 +124,10 @@ class StageWatch {
   }
 }
 
-/** A member that neither answers nor is in contact with the leader is not awaited. It receives a snapshot when it returns. */
+/**
+ * Whether to wait for this member. A member that neither answers nor is in contact with the leader is skipped, and
+ * receives a snapshot when it returns.
+ */
 function isExpected({ actions }: Work, id: string, answer: RestoreAnswer | null): boolean {
   return answer !== null || (actions.progress(id)?.active ?? true);
 }

@@ -15,7 +15,7 @@ import { type Answer, bytes, type Check, fail, milliseconds, ok, type Subject, w
 export const clockOffsetWarnMs = 250;
 export const clockOffsetFailMs = 10_000;
 export const syncLatencyWarnMs = 20;
-/** With a slower sync, the answer to an append may take longer than an election timeout. */
+/** Limit on sync latency. With a slower sync, acknowledging an append may take longer than an election timeout. */
 export const syncLatencyFailMs = 150;
 /** Free space needed, as a multiple of the leader's data size: for the data, a snapshot being received, and growth. */
 export const diskFactor = 3;

@@ -81,7 +81,7 @@ export const clusterIdFree: Check = {
   remedy:
     'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`. Then you can join them.',
   answer: ({ heard, clusterId, cluster, leader, mode }) => {
-    // Ignore members of the cluster that this controller is about to begin, so that the remedy does not advise resetting them.
+    // Ignore members of this controller's own new cluster, so that the remedy does not advise resetting them.
     const isFellow = (id: string): boolean => mode?.standalone === false && id === clusterId;
     const others = heard.filter(
       ({ status, ageMs }) =>
@@ -155,7 +155,10 @@ export const rollbackUnderstood: Check = {
       : fail(`the feature ${rollbackGate} is not enabled yet: not all members are known to support it`),
 };
 
-/** Absent members learn of their removal when they return, because the remaining controller has a newer timeline. */
+/**
+ * Warns about unreachable members. They do not block a rollback, because they learn of their removal from the remaining
+ * controller's newer timeline when they return.
+ */
 export const othersReachable: Check = {
   name: 'others-reachable',
   remedy: 'Start them first, or stop them for good. If they return later, they are told.',

@@ -1,7 +1,8 @@
 /**
- * Runs operations on the leader, one at a time. Every accepted operation ends either done and verified, or undone with a
- * reason, even if leaders change: a new leader resumes the operation of the previous one. The engine needs `Actions`, and
- * calls to `resume` and `stop` when leadership begins and ends.
+ * Runs operations on the leader, one at a time. Every accepted operation runs to an end, even if leaders change,
+ * because a new leader resumes the operation of the previous one. It either succeeds and is verified, or its steps are
+ * undone as far as possible and the reason is recorded. The caller provides `Actions`, and calls `resume` and `stop`
+ * when leadership begins and ends.
  */
 
 import { canonicalJson } from '../../../messaging/entity-hash.js';

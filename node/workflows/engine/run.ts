@@ -27,7 +27,7 @@ class Cancelled extends Error {
   override readonly name = 'Cancelled';
 }
 
-/** Delay before retrying a record that the busy cluster has refused. Retries continue as long as this controller is the leader. */
+/** Delay before retrying a failed write of the record. Retries continue as long as this controller is the leader. */
 export const putRetryMs = 100;
 
 export class Run {
@@ -206,9 +206,9 @@ export class Run {
   }
 
   /**
-   * Returns whether the record was written. False if it was refused temporarily, or if the outcome is unknown. The revision
-   * prevents this run from overwriting the record of another run. An earlier write of this run whose outcome was unknown is
-   * recognised by its timestamp.
+   * Makes one attempt to write the record. Returns false if the write was refused temporarily, or if its outcome is
+   * unknown. The revision prevents this run from overwriting the record of another run. An earlier write of this run
+   * whose outcome was unknown is recognised by its timestamp.
    */
   private async attempt(next: Operation): Promise<boolean> {
     if (this.signal.aborted || !this.actions.leadership().leading) throw new OwnershipLost();

@@ -10,8 +10,8 @@ export const transferAttemptMs = 2_000;
 export const transferAttemptsMax = 3;
 
 /**
- * Transfers leadership to `to`, or to the most up-to-date voter. After a success this member no longer leads, so
- * `checkpoint` throws and the new leader resumes the operation. The function only returns if another member leads already.
+ * Transfers leadership from `from` to the voter that `to` chooses. After a success this member no longer leads, so
+ * `checkpoint` throws and the new leader resumes the operation. The function returns only if `from` is not the leader.
  */
 export async function handOver(work: Work, from: string, to: () => string | null): Promise<string> {
   const { actions } = work;
