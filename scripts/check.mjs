@@ -1,4 +1,5 @@
-// `npm run check`: format and lint (Biome), and import directions. The build before it has checked the types.
+// `npm run check`: checks formatting and lint (Biome), and import directions. The preceding build has checked the
+// types.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { root } from './lib/say.mjs';

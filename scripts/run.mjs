@@ -4,7 +4,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './lib/say.mjs';
 
-/** `tool` is fetched first. */
+/** The programs by group and name. If an entry has a `tool`, that tool is fetched before the program runs. */
 const programs = {
   bench: {
     writes: { file: 'dist/test/bench/main.js', tool: 'etcd' },

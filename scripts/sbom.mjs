@@ -31,7 +31,7 @@ function makeSbom(folder) {
   npm('install', '--offline', '--ignore-scripts');
   const sbom = JSON.parse(npm('sbom', '--sbom-format', 'cyclonedx'));
   if (!Array.isArray(sbom.components) || sbom.components.length === 0) throw new Error('npm sbom names no component');
-  // npm names the package after its temporary folder.
+  // npm names the package after the temporary folder, so restore the real name.
   sbom.metadata.component.name = read('package.json').name;
   return sbom;
 }

@@ -1,7 +1,7 @@
 // Brings a checkout into the state that every npm script expects. Runs on Node 20 with nothing installed.
 //
-// Each step first checks the real state, so the script can be interrupted at any point and started again. If nothing is to do, it
-// takes no lock and well under 0.3 s.
+// Each step first checks the real state, so the script can be interrupted at any point and started again. If there is
+// nothing to do, it does not acquire the lock, and finishes in well under 0.3 s.
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { build, isBuilt } from './lib/build.mjs';

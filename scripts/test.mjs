@@ -31,13 +31,14 @@ const ava = spawn(
     stdio: ['ignore', 'pipe', 'inherit'],
     env: {
       ...process.env,
-      // The tour in the README sets this variable in the shell.
+      // Unset, because the tour in the README exports this variable in the developer's shell.
       QUORATE_CONFIG: undefined,
-      // The settings of the developer's NATS tools would be a fallback for every command.
+      // Unset, because every command would fall back to the settings of the developer's NATS tools.
       ...Object.fromEntries(natsVariables.map((name) => [`NATS_${name}`, undefined])),
-      // React as it is shipped; its development build draws much more slowly.
+      // Use React's production build, as the package does. The development build renders much more slowly.
       NODE_ENV: 'production',
-      // Tests trust only certificates that they make, and each process would parse these at its start.
+      // Unset, because tests trust only their own certificates, and each process would parse the extra ones at
+      // start-up.
       NODE_EXTRA_CA_CERTS: undefined,
       NODE_COMPILE_CACHE: path.join(root, '.tools', 'compiled'),
       ...(process.stdout.isTTY && process.env.NO_COLOR === undefined ? { FORCE_COLOR: '1' } : {}),
@@ -55,7 +56,7 @@ ava.on('close', (code, signal) => {
   // AVA prints its totals below the last line that contains only a dash.
   const lines = stripVTControlCharacters(output).split('\n');
   const summary = lines.slice(lines.findLastIndex((line) => line.trim() === '─') + 1);
-  // AVA omits the number of passed tests if one failed; then count the ticks.
+  // AVA omits the number of passed tests if one failed. In that case, count the check marks.
   const passed = count(summary, passedLine) || lines.filter((line) => passedTest.test(line)).length;
   const failures = count(summary, failedLine);
   const failed = code === 0 ? failures : Math.max(failures, 1);

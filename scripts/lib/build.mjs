@@ -50,7 +50,7 @@ function removeOrphans() {
 export function build() {
   step('building (tsc, esbuild)', () => {
     const built = fingerprint();
-    // If the outputs and the compiler's own notes do not belong together, build everything again.
+    // Without the outputs, the compiler's incremental build state is stale, so delete it and build everything again.
     if (!existsSync(path.join(root, 'dist', 'messaging', 'index.js')))
       rmSync(path.join(root, 'dist'), { recursive: true, force: true });
     mkdirSync(path.join(root, 'dist'), { recursive: true });

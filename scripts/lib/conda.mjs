@@ -4,7 +4,9 @@ import { run } from './say.mjs';
 
 export const hasMicromamba = () => run('micromamba', ['--version']).ok;
 
-/** Returns the reason of a failure, or undefined. A failure leaves nothing in `target`. */
+/**
+ * Installs the packages into `target`. Returns the reason for a failure, or undefined. A failure leaves nothing behind.
+ */
 export function installCondaPackages(names, target) {
   rmSync(target, { recursive: true, force: true });
   const channel = ['--override-channels', '--channel', 'conda-forge'];

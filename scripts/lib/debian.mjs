@@ -8,7 +8,7 @@ const work = path.join(root, '.tools', 'apt');
 export const hasApt = () =>
   ['/usr/bin/apt-get', '/bin/apt-get'].some(existsSync) && ['/usr/bin/dpkg', '/bin/dpkg'].some(existsSync);
 
-/** Uses package lists in the checkout, because those of the machine may be missing, outdated or read-only. */
+/** Returns apt options for package lists in the checkout. The machine's own may be missing, outdated or read-only. */
 function ownLists(home = work) {
   for (const folder of ['lists/partial', 'cache/archives/partial'])
     mkdirSync(path.join(home, folder), { recursive: true });
@@ -26,7 +26,7 @@ function debianMirror() {
     .find(([uri, release]) => /debian/.test(uri) && /^[a-z]+$/.test(release ?? ''))?.[0];
 }
 
-/** Downloads the package of a given release of Debian, through sources of its own. Returns whether that worked. */
+/** Downloads a package from the given Debian release, using a private sources.list. Returns whether that worked. */
 function downloadFromSuite({ name, suite }, folder) {
   const mirror = debianMirror();
   if (mirror === undefined || !existsSync(keyring)) return false;
@@ -42,9 +42,10 @@ function downloadFromSuite({ name, suite }, folder) {
   return apt('update') && apt('download', `${name}/${suite}`);
 }
 
-const sandbox = ['-o', 'APT::Sandbox::User=root']; // a download as root into a folder that only root may enter
+/** Stops apt from dropping root's privileges, because the download folder may be accessible only to root. */
+const sandbox = ['-o', 'APT::Sandbox::User=root'];
 
-/** The wanted packages among the direct dependencies of this one. */
+/** The direct dependencies of the package `name` that match the pattern `wanted`. */
 function dependenciesOf(name, wanted, lists) {
   const { output } = run('apt-cache', [...lists, 'depends', name]);
   const names = [...output.matchAll(/^\s*\|?Depends: ([^\s<>]+)/gm)].map((match) => match[1]);

@@ -46,7 +46,7 @@ function breakLockOf(file, deadPid) {
     return; // another waiter was faster
   }
   if (ownerOf(aside) !== deadPid) {
-    // Another waiting process broke the lock and took it after our check: give it back.
+    // Another waiting process broke the lock and acquired it after our check, so put its lock file back.
     try {
       linkSync(aside, file);
     } catch {}

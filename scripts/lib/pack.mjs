@@ -1,5 +1,5 @@
-// Bundles the program into a few modules in dist/packed/, because finding and reading six hundred files would take half of the
-// start.
+// Bundles the program into a few modules in dist/packed/, because resolving and reading six hundred files would take
+// half of the start-up time.
 import { chmodSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
@@ -7,7 +7,7 @@ import { fail, root } from './say.mjs';
 
 const outdir = path.join(root, 'dist', 'packed');
 
-/** Worker threads are started by file name, from the folder of the bundle, so each needs its own. */
+/** Worker threads are started by file name from the folder of the bundle, so each needs its own entry point. */
 const controller = path.join(root, 'dist', 'node');
 const threads = readdirSync(controller, { recursive: true })
   .filter((file) => file.endsWith('-thread.js'))
@@ -23,7 +23,7 @@ const { metafile } = await build({
   platform: 'node',
   format: 'esm',
   target: 'node22',
-  // A native module, and a tool for developers of Ink.
+  // Not bundled: a native module, and Ink's developer tools.
   external: ['better-sqlite3', 'react-devtools-core'],
   define: { 'process.env.NODE_ENV': '"production"' },
   // CommonJS packages load Node's own modules with `require`, which does not exist in an ES module.

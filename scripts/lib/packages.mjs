@@ -30,8 +30,8 @@ export function packagesAreInstalled() {
 
 export function installPackages() {
   step('installing packages (npm ci)', () => {
-    // Show only errors. The checkout has its own Node (the package "node"), but npm runs on the machine's Node and would warn
-    // that this one is too old.
+    // Show only errors. The checkout has its own Node (the package "node"), but npm runs on the machine's Node and
+    // would warn that it is too old.
     const env = { ...process.env, [setupVariable]: '1' };
     const { ok, output } = run('npm', ['ci', '--loglevel=error'], { env });
     if (!ok) fail(`npm ci failed:\n${output}`);

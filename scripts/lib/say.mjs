@@ -1,5 +1,5 @@
-// Helpers of the scripts in this folder for messages and subprocesses. Messages go to stderr, so that stdout belongs to the
-// command.
+// Helpers for printing messages and running subprocesses. Messages go to stderr, so that stdout carries only the output
+// of the command that the user ran.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 

@@ -15,7 +15,7 @@ const isSynchronous = (file) =>
 function importAll(folder, files) {
   mkdirSync(units, { recursive: true });
   writeFileSync(path.join(units, `${folder}.js`), files.map((file) => `import '../test/${file}';\n`).join(''));
-  // AVA wants all tests declared at once, and Ink loads asynchronously, so Ink is loaded before them.
+  // AVA requires all tests to be declared synchronously, but Ink loads asynchronously, so import Ink first.
   const modules = [...(folder === 'console' ? ['ink'] : []), `./${folder}.js`];
   const importer = path.join(units, `${folder}.test.js`);
   writeFileSync(importer, modules.map((name) => `await import('${name}');\n`).join(''));

@@ -24,8 +24,8 @@ const folder = path.join(root, '.tools');
 const retryFailedFetchAfterMs = 60 * 60 * 1000;
 
 /**
- * The tools as data. `file` is the path of the program within the package; `copy` takes data files instead. A program below
- * `versionPreferred` is used only if no newer one can be fetched.
+ * The definitions of the tools. `file` is the path of the program within the package. A tool with `copy` consists of
+ * data files instead of a program. A program older than `versionPreferred` is used only if no newer one can be fetched.
  */
 export const tools = [
   {
@@ -137,7 +137,7 @@ function isExecutable(file) {
   }
 }
 
-/** Also false if the program does not run at all. */
+/** Whether the program has at least the given version. False if it does not run at all. */
 function isNewEnough(tool, file, [majorMin, minorMin] = tool.versionMin) {
   const { ok, output } = run(file, tool.versionArguments);
   const found = tool.versionPattern.exec(output);
@@ -176,13 +176,13 @@ function locate(tool) {
   const fetched = path.join(unpacked(tool), tool.file);
   const candidates = [
     ...(onPath !== undefined && isNewEnough(tool, onPath) ? [onPath] : []),
-    // A program with libraries of its own runs only through its wrapper.
+    // Skip the version check for a fetched program with its own libraries, because it runs only through its wrapper.
     ...(isExecutable(fetched) && (fetchedLibraries(tool).length > 0 || isNewEnough(tool, fetched)) ? [fetched] : []),
   ];
   return candidates.find((each) => !isSecondChoice(tool, each)) ?? candidates[0];
 }
 
-/** An unpacked program may need its own libraries, so a small script sets their path. */
+/** A wrapper script that sets the library path for an unpacked program. Undefined if the program needs none. */
 function wrapperFor(tool, program) {
   const libraries = fetchedLibraries(tool);
   if (!program.startsWith(folder) || libraries.length === 0) return undefined;
@@ -232,7 +232,7 @@ function giveUp(tool, reason) {
   writeFileSync(failureNote(tool), reason);
 }
 
-/** Returns the reason of a failure, or undefined. */
+/** Fetches and unpacks the tool's package. Returns the reason for a failure, or undefined. */
 function fetchPackage(tool) {
   if (tool.conda !== undefined) {
     if (!hasMicromamba()) return 'this system has no micromamba';
