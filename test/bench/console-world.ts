@@ -1,6 +1,7 @@
 /**
- * A cluster as the console hears it, with as many routers and events as are asked for: only what is said on NATS, so that the
- * benchmark measures the console. Run by `npm run bench console` in a process of its own.
+ * Simulates the NATS traffic that the console receives from a cluster, with a given number of routers and rate of
+ * events. No controller runs, so that the benchmark measures only the console. `npm run bench console` runs this file
+ * as a separate process.
  */
 
 import type { QuorateEvent, RouterView } from '../../messaging/index.js';
@@ -81,7 +82,7 @@ setInterval(() => {
   for (const node of controllers) connection.publish(subjects.status(node), JSON.stringify(statusNow(node)));
 }, 1_000);
 
-/** Most are changes of the model; some are routers that come and go. */
+/** Creates the next event. Most are changes of the model, and some report a router going online or offline. */
 function eventNow(number: number): QuorateEvent {
   const timestamp = new Date().toISOString();
   if (number % 50 === 0) {

@@ -1,6 +1,6 @@
 /**
- * `npm run bench console`: how soon the console shows something useful, how soon a key has its effect, how many frames it
- * draws and how much memory it holds, with ten thousand routers and a thousand events a second, in a real pseudo-terminal.
+ * `npm run bench console`: measures the console's time to the first useful screen, its key latency, its frame rate and
+ * its memory use. The console runs in a real pseudo-terminal, with ten thousand routers and a thousand events a second.
  */
 
 import { readFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ const given = readOptions(
 );
 const [columns = 120, rows = 40] = given.size.split('x').map(Number);
 const clusterName = 'bench';
-/** On a machine that others use too. */
+/** Time limit for starting the simulated cluster. It is generous because the machine may be shared. */
 const worldStartMs = 60_000;
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
 
@@ -42,11 +42,11 @@ interface Spread {
   readonly p50: number;
   readonly p99: number;
   readonly most: number;
-  /** Percent of them that took no longer than an operator notices. */
+  /** Percentage of the values that are at most `noticedAfterMs`. */
   readonly unnoticed: number;
 }
 
-/** The aim for the time from a key to the screen. */
+/** Target latency from a key press to the screen. */
 const noticedAfterMs = 50;
 
 function spreadOf(values: readonly number[]): Spread {
@@ -66,7 +66,7 @@ const spreadText = ({ p50, p99, most, unnoticed }: Spread): string =>
 
 const round = (value: number): number => Math.round(value * 10) / 10;
 
-/** A synchronized update is one frame. */
+/** The start of a synchronized update, as tmux escapes it. Each such update is one frame. */
 const frameMark = /\\033\[\?2026h/gu;
 
 function framesIn(terminal: PseudoTerminal): { readonly frames: number; readonly kilobytes: number } {
@@ -90,7 +90,7 @@ function processorMs(pid: number): number {
   return ((user + system) * 1_000) / ticksPerSecond;
 }
 
-/** A program in a terminal of its own, as soon as it shows this. */
+/** Starts a program in a new terminal, and resolves as soon as the screen shows `text`. */
 async function start(command: readonly string[], text: string) {
   const terminal = await openPseudoTerminal({ columns, rows });
   const began = terminal.start(command);
@@ -108,7 +108,10 @@ async function end({ terminal, pid }: Awaited<ReturnType<typeof start>>): Promis
 const startConsole = (command: readonly string[]) => start(command, 'Healthy: 3 of 3 voters');
 const bareNode = [process.execPath, '-e', 'console.log("Node"); setInterval(() => {}, 1000)'];
 
-/** Each beside a Node that prints one line, because machines differ by more than consoles do. */
+/**
+ * Measures the console's start-up time. Each start is paired with that of a Node process that prints one line, as a
+ * baseline, because the time depends more on the machine than on the console.
+ */
 async function measureStarts(command: readonly string[], count: number) {
   // The first start fills the compile cache, and is not counted.
   const first = await startConsole(command);
@@ -130,7 +133,7 @@ async function measureStarts(command: readonly string[], count: number) {
   return { ...spreadOf(times), processorMs: spreadOf(worked), bareNodeMs: spreadOf(ofNode) };
 }
 
-/** Each key moves the cursor by a row; its place in the list stands in the footer. */
+/** Measures key latency. Each key moves the cursor down one row, and the footer shows the new row number. */
 async function measureKeys(terminal: PseudoTerminal, count: number): Promise<Spread> {
   const total = formatCount(Number(given.routers));
   terminal.press('3');
@@ -138,7 +141,7 @@ async function measureKeys(terminal: PseudoTerminal, count: number): Promise<Spr
   const times: number[] = [];
   for (let key = 0; key < count; key += 1) {
     const place = (key % 500) + 2;
-    // Not in step with the console's own frames.
+    // Wait a random time, so that key presses are not synchronised with the console's frames.
     await sleep(20 + Math.random() * 60);
     const pressed = terminal.press('j');
     times.push((await terminal.whenShown((screen) => screen.includes(` ${place} of ${total}`))) - pressed);
@@ -150,7 +153,7 @@ async function measureKeys(terminal: PseudoTerminal, count: number): Promise<Spr
   return spreadOf(times);
 }
 
-/** A letter of a filter: all the routers are looked through again. */
+/** Measures the latency of typing one character of a filter, which searches all routers again. */
 async function measureFilter(terminal: PseudoTerminal, count: number): Promise<Spread> {
   const times: number[] = [];
   for (let key = 0; key < count; key += 1) {

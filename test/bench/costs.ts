@@ -8,7 +8,7 @@ export interface Cost {
 
 const ticksPerSecond = 100;
 
-/** NaN where the kernel does not tell, or the process has ended. */
+/** The CPU time and resident memory of a process. NaN if /proc does not provide them, or the process has exited. */
 export function costOf(pid: number): Cost {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];

@@ -1,6 +1,6 @@
 /**
- * The peer: three etcd members on loopback, and a client of their gRPC interface on Node's own HTTP/2, one connection to the
- * leader, as ours has one connection to NATS.
+ * The etcd cluster that the benchmarks compare against: three members on loopback, and a gRPC client built on Node's
+ * HTTP/2. The client has one connection to the leader, just as Quorate's client has one connection to NATS.
  */
 import { mkdirSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
@@ -12,29 +12,29 @@ import { eventually } from '../support/wait.js';
 
 export interface Etcd {
   readonly version: string;
-  /** Through the member that led when this began. */
+  /** Writes a key through the member that was the leader when the cluster started. */
   put(key: string, value: Uint8Array): Promise<void>;
   /** A linearizable read of one key, through the same member. */
   get(key: string): Promise<void>;
-  /** Process ids, by place. */
+  /** Process ids, by member index. */
   readonly pids: readonly number[];
-  /** Addresses for clients, by place. */
+  /** Client URLs, by member index. */
   readonly urls: readonly string[];
-  /** A client of its own, which goes to the next member when one does not answer; `first` is the place of its first. */
+  /** Creates a client that starts with the member at index `first`, and fails over to the next when a request fails. */
   roamingClient(first: number): RoamingClient;
-  /** Place of the member that leads; waits until all that run name the same one. */
+  /** Resolves to the index of the leader, once all running members agree on it. */
   leader(): Promise<number>;
-  /** SIGKILL. */
+  /** Kills the member with SIGKILL. */
   kill(member: number): Promise<void>;
-  /** Starts it again on its directory, and waits until all members are well. */
+  /** Restarts the member on its data directory, and waits until all members are healthy. */
   restart(member: number): Promise<void>;
-  /** To the member after the one that leads; returns when it leads. */
+  /** Transfers leadership to the member with the next index, and resolves when that member leads. */
   moveLeader(): Promise<void>;
   stop(): Promise<void>;
 }
 
 export interface RoamingClient {
-  /** Retried until it is acknowledged. */
+  /** Writes a key, and retries until the write is acknowledged. */
   put(key: string, value: Uint8Array): Promise<void>;
   close(): void;
 }
@@ -43,7 +43,7 @@ const members = 3;
 const places = Array.from({ length: members }, (_, member) => member);
 const electionMaxMs = 30_000;
 
-/** `more`: further arguments of each member, e.g. its timeouts. */
+/** Starts the cluster. `more` contains extra arguments for each member, such as its timeouts. */
 export async function startEtcd(binary: string, more: readonly string[] = []): Promise<Etcd> {
   const ports = await freePorts(members * 2);
   const directory = temporaryDirectory('etcd');
@@ -88,7 +88,7 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
   const { etcdserver } = JSON.parse(await textOf(`${first}/version`)) as { etcdserver: string };
   const session = connect(first);
   session.setMaxListeners(0);
-  session.on('error', () => undefined); // the requests on it fail, which says enough
+  session.on('error', () => undefined); // The requests on the session fail too, and report the error.
   return {
     version: etcdserver,
     urls: places.map(urlOf),
@@ -123,7 +123,9 @@ export async function startEtcd(binary: string, more: readonly string[] = []): P
   };
 }
 
-/** One attempt; a member that has lost its leader may otherwise keep a client waiting for seven seconds. */
+/**
+ * Timeout of one attempt. Without it, a member that has lost its leader may keep a client waiting for seven seconds.
+ */
 const attemptTimeoutMs = 200;
 
 function roamingClient(urls: readonly string[]): RoamingClient {
@@ -180,7 +182,10 @@ function put(session: ClientHttp2Session, key: string, value: Uint8Array, timeou
   );
 }
 
-/** One unary call of `etcdserverpb.KV`: a five-byte frame header, then the message with its fields of bytes. */
+/**
+ * Makes one unary call to `etcdserverpb.KV`. The request is a five-byte frame header followed by a protobuf message
+ * whose fields are all of type bytes.
+ */
 function call(
   session: ClientHttp2Session,
   method: 'Put' | 'Range',
@@ -208,7 +213,7 @@ function call(
   });
 }
 
-/** A stream of `etcdserverpb.Watch` for all keys. `heard` gets each answer, the first of which confirms the watch. */
+/** Watches all keys with `etcdserverpb.Watch`. `heard` is called with each response; the first confirms the watch. */
 export function watchAll(url: string, heard: (answer: Buffer) => void): void {
   const session = connect(url);
   const stream = session.request({
@@ -217,7 +222,8 @@ export function watchAll(url: string, heard: (answer: Buffer) => void): void {
     'content-type': 'application/grpc',
     te: 'trailers',
   });
-  for (const each of [session, stream]) each.on('error', () => undefined); // the bench waits for the answers in vain
+  // Errors are ignored here. The benchmark then never receives the responses that it waits for.
+  for (const each of [session, stream]) each.on('error', () => undefined);
   stream.on('data', heard);
   // WatchRequest { WatchCreateRequest create_request = 1 { bytes key = 1; bytes range_end = 2; } }
   const everything = frame([

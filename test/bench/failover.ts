@@ -1,8 +1,8 @@
 /**
- * `npm run bench failover`: the longest gap in writes when the leader is killed (SIGKILL), and when leadership is handed
- * over, at default settings, beside etcd at its own, on the same machine in the same run. The two take turns, trial by
- * trial. Four writers write without a pause; the gap is the longest time in which none of them was acknowledged. The gap
- * just before the event is printed too, as the machine's baseline.
+ * `npm run bench failover`: measures the longest gap in writes when the leader is killed (SIGKILL), and when leadership
+ * is transferred. Quorate and etcd run with their default settings on the same machine, and their trials alternate.
+ * Four writers write continuously, and the gap is the longest time in which no write was acknowledged. The gap just
+ * before the event is printed too, as the machine's baseline.
  */
 import { findTool } from '../support/checkout.js';
 import { startCluster } from '../support/cluster.js';
@@ -44,7 +44,10 @@ const valueBytes = 256;
 interface System {
   readonly name: string;
   write(writer: number, id: string): Promise<void>;
-  /** Kills the leader. Both return, once that has happened, what brings everything to rest again. */
+  /**
+   * Kills the leader. This method and `handOver` resolve after the event, to a function that returns the cluster to a
+   * stable state.
+   */
   killLeader(): Promise<() => Promise<void>>;
   handOver(): Promise<() => Promise<void>>;
   stop(): Promise<void>;
@@ -54,7 +57,7 @@ type Happening = 'kill' | 'transfer';
 
 interface Gap {
   readonly gapMs: number;
-  /** While nothing happened. */
+  /** The longest gap before the event, as a baseline. */
   readonly quietMs: number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * `npm run bench fan-out`: how long a change takes to reach the sockets of many routers, beside NATS alone. Unlike those of
- * `bench:routers`, these routers parse nothing and send no heartbeats, so the figures are the least that this machine allows.
+ * `npm run bench fan-out`: measures how long a change takes to reach the sockets of many routers, compared with NATS
+ * alone. Unlike those of `npm run bench routers`, these routers parse nothing and send no heartbeats, so the figures
+ * are a lower bound for this machine.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,7 +24,7 @@ const given = readOptions(
   },
 );
 const routers = Number(given.routers);
-/** Stays within the usual limit on open files. */
+/** Chosen so that each NATS server stays within the usual limit on open files. */
 const routersPerServer = 10_000;
 /** As large as the event of a small entity. */
 const payload = Buffer.alloc(640, 'x');

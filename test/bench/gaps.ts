@@ -1,17 +1,17 @@
-/** Writers that never pause, and the longest time around an event in which none of their writes was acknowledged. */
+/** Runs continuous writers, and measures the longest time around an event in which no write was acknowledged. */
 import { eventually } from '../support/wait.js';
 
 export interface Writers {
-  /** Waits until so many more writes were acknowledged. */
+  /** Waits until the given number of further writes has been acknowledged. */
   progress(writes: number): Promise<void>;
   stop(): Promise<void>;
-  /** Longest time without an acknowledgement, of those that ended between `from` and `to`; milliseconds. */
+  /** The longest gap between acknowledgements, among the gaps that ended between `from` and `to`. */
   longestGapMs(from: number, to: number): number;
 }
 
 const progressTimeoutMs = 60_000;
 
-/** `writers` of them, each with one write under way. */
+/** Starts the given number of writers, each with one write in flight. */
 export function startWriters(writers: number, write: (writer: number, number: number) => Promise<void>): Writers {
   const acknowledgedAt: number[] = [];
   let stopped = false;

@@ -1,7 +1,7 @@
 /**
- * `npm run bench import`: how long it takes to import and to export many entities, with real controllers and the real
- * commands, and whether the data survives unchanged: a generated file goes into one cluster, its export into another, and
- * the exports of both must have the same hash.
+ * `npm run bench import`: measures the import and export of many entities with real controllers and the real commands,
+ * and checks that the data is unchanged. A generated file is imported into one cluster, and that cluster's export into
+ * another. The exports of both must have the same hash.
  */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -35,7 +35,7 @@ const patienceMs = 3_600_000;
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
 const results: Record<string, unknown> = {};
 
-/** Services and identities, with versions and times of their own. */
+/** Generates services and identities with varying versions and timestamps. */
 function generated(): readonly Entity[] {
   return Array.from({ length: count }, (_, number) => {
     const kind = number % 4 === 3 ? 'identity' : 'service';
@@ -70,10 +70,10 @@ async function clusterOf(name: string): Promise<TestCluster> {
 const termOf = (cluster: TestCluster): number =>
   Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
 
-/** Makes a process of Node say at its end how much memory it held at most. */
+/** A module for `--import` that makes a Node process print its peak memory use when it exits. */
 const tellMemory = `data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))`;
 
-/** Runs the command, prints its duration and the leader's cost, and returns its output. */
+/** Runs the command, prints its duration and the leader's resource use, and returns its output. */
 async function timed(what: string, cluster: TestCluster, ...args: readonly string[]): Promise<Record<string, unknown>> {
   const pid = cluster.node(await cluster.leader()).process?.pid ?? 0;
   const before = costOf(pid);

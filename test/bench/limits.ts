@@ -1,6 +1,6 @@
 /**
- * `npm run bench limits`: measures the figures of docs/operations.md that no other benchmark covers: the disk space of an entity,
- * the cost of each two further members for a write, and the largest entity and event.
+ * `npm run bench limits`: measures the figures of docs/operations.md that no other benchmark covers: the disk space per
+ * entity, the cost of a write as members are added two at a time, and the largest entity and event.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -42,12 +42,12 @@ const given = readOptions(
 const numbersOf = (text: string): readonly number[] => text.split(',').filter(Boolean).map(Number);
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
 const load = (): string => `load ${loadavg()[0]?.toFixed(1)}`;
-/** One client does all of the work. */
+/** Raises the rate limit, because a single client sends all requests. */
 const nodeArguments = ['--requests-per-second', '10000000'];
 const patienceMs = 120_000;
 const writers = 64;
 
-/** One as they are: a name, a tag, two attributes. */
+/** A typical service, with a name, a tag and two attributes. */
 const serviceOf = (number: number) => ({
   kind: 'service',
   id: `service-${String(number).padStart(8, '0')}`,
@@ -63,11 +63,14 @@ interface OnDisk {
   readonly modelBytesPerEntity: number;
   readonly logBytes: number;
   readonly residentMb: number;
-  /** All entities, page by page, from the leader. */
+  /** Time to read all entities from the leader, page by page. */
   readonly readAllSeconds: number;
 }
 
-/** The journal, which keeps the last 100,000 changes, is part of it: so it is of every model that is written to. */
+/**
+ * Measures disk use at each number of entities. The size includes the journal of the last 100,000 changes, as it does
+ * for every model that receives writes.
+ */
 async function entitiesOnDisk(counts: readonly number[]): Promise<readonly OnDisk[]> {
   if (counts.length === 0) return [];
   const cluster = await startCluster({ controllers: 1, nodeArguments });
@@ -108,21 +111,21 @@ async function entitiesOnDisk(counts: readonly number[]): Promise<readonly OnDis
   return rows;
 }
 
-/** With what SQLite keeps beside it. */
+/** Size of a SQLite database, including its write-ahead log. */
 function sizeOf(directory: string, name: string): number {
   return readdirSync(directory)
     .filter((file) => file === name || file === `${name}-wal`)
     .reduce((sum, file) => sum + statSync(path.join(directory, file)).size, 0);
 }
 
-/** The middle of all rounds, and the least and the greatest. */
+/** The median, minimum and maximum over all rounds. */
 interface Spread {
   readonly median: number;
   readonly least: number;
   readonly greatest: number;
 }
 
-/** One number of members in one round. */
+/** The measurements for one cluster size in one round. */
 interface Sample {
   readonly members: number;
   readonly one: Measurement;
@@ -145,7 +148,10 @@ function spreadOf(values: readonly number[]): Spread {
   return { median: median(values), least: Math.min(...values), greatest: Math.max(...values) };
 }
 
-/** A cluster of its own, so that each round can begin with another number, and what grows slower by age is nobody's alone. */
+/**
+ * Measures one cluster size on a new cluster. Each round can therefore begin with a different size, and a slowdown that
+ * grows over time does not penalise one size alone.
+ */
 async function sample(members: number, seconds: number): Promise<Sample> {
   const cluster = await startCluster({ controllers: members, nodeArguments });
   try {
@@ -220,7 +226,10 @@ interface Largest {
   readonly payloadBytesMax: number;
 }
 
-/** The kind with the longest lists, each field as long as it may be, in letters that take three bytes each. */
+/**
+ * Creates the largest possible entity, and measures it and its event. It is a policy, the kind with the longest lists.
+ * Each field has its maximum length, and free text uses three-byte characters.
+ */
 async function largestEntity(): Promise<Largest> {
   const cluster = await startCluster({ controllers: 1, nodeArguments });
   let eventBytes = 0;

@@ -1,6 +1,7 @@
 /**
- * Thousands of bare sockets that subscribe like routers and only note when a message arrives: URL SUBJECT FIRST COUNT. Each
- * also subscribes to `to.NUMBER`. The parent gets the times whenever all have heard something, first the answer to a ping.
+ * Opens thousands of bare sockets that subscribe like routers, and only record when a message arrives. The arguments
+ * are URL SUBJECT FIRST COUNT. Each socket also subscribes to `to.NUMBER`. Whenever all sockets have received a
+ * message, the arrival times are sent to the parent process. The first such report is for the answer to a ping.
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';

@@ -1,11 +1,12 @@
 /**
- * `npm run bench`: writes and linearizable reads a second through the client API on three controller processes, their latency,
- * and the CPU time that each costs in each process, beside etcd on the same machine in the same run. The two take turns, round
- * by round, so that a machine that is slower for a while is slower for both; what counts is the ratio. CPU time for a request
- * hardly depends on what else the machine does.
+ * `npm run bench`: measures the throughput and latency of writes and linearizable reads through the client API on three
+ * controller processes, and the CPU time per request in each process. etcd is measured on the same machine in the same
+ * run. Their rounds alternate, so that a temporary slowdown of the machine affects both, and the ratio between them is
+ * the main result. The CPU time per request hardly depends on the machine's other load.
  *
- * Both serve each kind of load for a while before the first round. Controllers run for months, so a round should measure neither
- * V8's compiler nor the comparison of models that a new leader begins after 30 s, and then repeats only every ten minutes.
+ * Both systems are warmed up with each kind of load before the first round. Controllers run for months, so a round
+ * should measure neither V8's compiler nor the comparison of models that a new leader begins after 30 s, and then
+ * repeats only every ten minutes.
  */
 import { createApiClient } from '../../messaging/api-client.js';
 import { findTool } from '../support/checkout.js';
@@ -56,7 +57,7 @@ const text = 'x'.repeat(valueBytes);
 
 type What = 'write' | 'read';
 
-/** CPU time for a request in microseconds: of one process of each part, and of all processes together. */
+/** CPU time per request in microseconds, for one process of each role and for all processes together. */
 interface Spent {
   readonly leader: number;
   readonly follower: number;
@@ -96,7 +97,7 @@ async function main(): Promise<void> {
   say(`starting three controllers${etcdBinary === undefined ? '' : ' and three etcd members'}`);
   const cluster = await startCluster({
     controllers: 3,
-    // One sender does all of the work.
+    // Raise the rate limit, because a single sender makes all requests.
     nodeArguments: ['--requests-per-second', '10000000'],
     env: given.profile === undefined ? {} : { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${given.profile}` },
   });
@@ -165,7 +166,7 @@ async function compare(
   const etcd: Measured[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const prefix = `${what}-${inFlight}-${round}-`;
-    // The order alternates, because the first system finds the machine in another state.
+    // Alternate the order, because the machine is in a different state for the system that runs first.
     const turns = [
       async () => void quorate.push(await run(stores.quorate, what, inFlight, prefix)),
       async () => void (stores.etcd && etcd.push(await run(stores.etcd, what, inFlight, prefix))),
@@ -206,7 +207,7 @@ async function run(store: Store, what: What, inFlight: number, prefix: string, f
   };
 }
 
-/** Where the time goes, as the controllers themselves measured it. */
+/** The latency breakdown that each controller reports in its status. */
 async function latencies(cluster: TestCluster): Promise<Record<string, unknown>> {
   const statuses = await cluster.api.collectStatus(500);
   return Object.fromEntries(statuses.map((status) => [`${status.node} (${status.raft?.role})`, status.latency]));

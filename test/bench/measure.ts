@@ -1,14 +1,14 @@
-/** How fast something is that is asked again and again, with a fixed number of requests under way. */
+/** Measures the throughput and latency of a repeated request, with a fixed number of requests in flight. */
 
 export interface Measurement {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** All requests, with those of the uncounted beginning. */
+  /** Total number of requests, including those of the warm-up. */
   readonly requests: number;
 }
 
-/** Runs `request` with `inFlight` under way for `durationMs`; the first part of the time is not counted. */
+/** Repeats `request` for `durationMs`, with `inFlight` concurrent calls. The first fifth is an uncounted warm-up. */
 export async function measure(
   inFlight: number,
   durationMs: number,

@@ -1,6 +1,6 @@
 /**
- * A program in a real pseudo-terminal, watched as it writes: tmux in its control mode tells of every output as it comes, and
- * what the screen shows is asked of tmux, which keeps it as a terminal would.
+ * Runs a program in a real pseudo-terminal, and observes its output. tmux in control mode reports each output as it is
+ * written. tmux also emulates the terminal, so the contents of the screen are read from it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
@@ -21,15 +21,15 @@ export interface Output {
 export interface PseudoTerminal {
   /** The output since the last call, oldest first. */
   takeOutputs(): readonly Output[];
-  /** When the screen first showed this, looked for after every output; ms by `performance.now()`. */
+  /** Resolves to the `performance.now()` at which the screen first passed `test`, which runs after every output. */
   whenShown(test: (screen: string) => boolean, timeoutMs?: number): Promise<number>;
-  /** Keys as tmux names them. Returns when they were sent. */
+  /** Sends keys, given by their tmux names. Returns the time at which they were sent. */
   press(...keys: readonly string[]): number;
   /** Process id of the program. */
   pid(): Promise<number>;
   /**
-   * Starts the program; once for each terminal, because tmux 3.3a now and then crashes when one that writes is replaced.
-   * Returns when that was asked for.
+   * Starts the program, and returns the time of the request. Call this only once per terminal, because tmux 3.3a
+   * sometimes crashes when a program is replaced while it writes.
    */
   start(command: readonly string[]): number;
   end(): Promise<void>;
@@ -78,7 +78,7 @@ function attach(size: Size): PseudoTerminal {
   }
   tmux.once('error', (error) => endsWith(error.message));
   tmux.once('close', (code, signal) => endsWith(`${code ?? signal}`));
-  // The exit of the process reports a broken pipe, with its reason.
+  // Ignore a broken pipe, because the exit of tmux is reported with its reason.
   stdin.on('error', () => undefined);
   stderr.setEncoding('utf8').on('data', (data: string) => {
     complaint += data;
@@ -118,7 +118,7 @@ function attach(size: Size): PseudoTerminal {
     });
   const unless = (): void => undefined; // The next call reports that tmux has ended.
   command(`refresh-client -C ${size.columns}x${size.rows}`).catch(unless);
-  // The server is a process of its own: however the benchmark ends, it ends too, and the program in it.
+  // The tmux server is a separate process. Make sure that it and the program exit however the benchmark ends.
   let server: number | undefined;
   command("display-message -p '#{pid}'").then(([line]) => {
     server = Number(line);
@@ -147,7 +147,7 @@ function attach(size: Size): PseudoTerminal {
       while (performance.now() < deadline) {
         const lastAtMs = outputs.at(-1)?.atMs ?? performance.now();
         screen = await capture();
-        // The content of this screen was written at that time or later.
+        // Use the time of the last output before the capture. The captured content was written then or later.
         if (test(screen)) return lastAtMs;
         if ((outputs.at(-1)?.atMs ?? 0) <= lastAtMs) await nextOutput(50);
       }
@@ -160,14 +160,14 @@ function attach(size: Size): PseudoTerminal {
     pid: async () => Number((await command("display-message -p -t bench '#{pane_pid}'"))[0]),
     start(words) {
       outputs = [];
-      // Given as single words it is started without a shell, as a shell would start it.
+      // With separate arguments, tmux executes the program directly instead of starting a shell first.
       void command(`respawn-pane -k -t bench ${words.map(quoted).join(' ')}`);
       return performance.now();
     },
     async end() {
       // The tmux server exits without an answer.
       await command('kill-server').catch(() => undefined);
-      // Processes that are still exiting are killed when this one ends.
+      // Unregister the processes that have exited. Any that are still running are killed when this process exits.
       for (const pid of [tmux.pid, server]) if (pid !== undefined && !isAlive(pid)) hasEnded(pid);
     },
   };

@@ -1,8 +1,11 @@
 /**
- * `npm run bench restore`: how long a backup and a restore take. First on one data directory, by the storage alone; then as an
- * operator meets them, by the commands: a new cluster begins on the file and two controllers join it; a snapshot is written
- * and verified while it runs; the file is restored into the running cluster, with how long writes are paused in that. Writes are
- * measured, too, because a large model must not slow them down.
+ * `npm run bench restore`: measures how long a backup and a restore take. It first measures the storage alone, on one
+ * data directory. It then runs the commands that an operator would:
+ * 1. A new cluster is created from the file, and two controllers join it.
+ * 2. A snapshot of the running cluster is written and verified.
+ * 3. The file is restored into the running cluster, and the pause of writes is measured.
+ *
+ * Write throughput is measured too, because a large model must not slow writes down.
  */
 import { copyFileSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -61,7 +64,10 @@ interface StorageFigures {
   readonly restoreS: number;
 }
 
-/** A directory with so many services; the file that is made of it, outside; and what each thing took. */
+/**
+ * Times the storage operations on a data directory with the given number of services. Also returns a copy of its
+ * snapshot, which is stored outside that directory.
+ */
 async function storageFigures(entities: number): Promise<readonly [StorageFigures, SnapshotFile]> {
   const directory = temporaryDirectory('bench');
   const storage = openStorage({ ...about, directory });
@@ -88,18 +94,21 @@ async function storageFigures(entities: number): Promise<readonly [StorageFigure
 }
 
 interface ClusterFigures {
-  /** `quorate restore --from`, and the start until it leads. */
+  /** Duration of `quorate restore --from`. `startS` is the time from the controller's start until it leads. */
   readonly beginS: number;
   readonly startS: number;
-  /** One after the other, each until it is a voter. */
+  /** Duration of each join, until the controller is a voter. The joins run one after the other. */
   readonly joinS: readonly number[];
-  /** With 64 under way, of services with random ids; processor time of the three controllers for one; memory of the leader. */
+  /**
+   * Throughput with 64 writes in flight, each of which creates a service with a random id. `writeCpuUs` is the CPU time
+   * of all three controllers per write, and `memoryMb` is the leader's memory use.
+   */
   readonly writesPerSecond: number;
   readonly writeCpuUs: number;
   readonly memoryMb: number;
   readonly backupS: number;
   readonly verifyS: number;
-  /** `quorate restore FILE`, from the first byte that is sent to the last verification. */
+  /** Duration of `quorate restore FILE`, from the first byte that is sent to the last verification. */
   readonly restoreS: number;
   readonly operationS: number;
   readonly pausedS: number;
@@ -186,7 +195,7 @@ async function writeFigures(
     await api.request('model.create', { kind: 'service', name, tags: { value: 'x'.repeat(256) }, spec: {} });
   };
   await measure(64, 10_000, write);
-  // The median of several rounds: soon after a start, the members hash their models once to compare them.
+  // Use the median of several rounds, because soon after a start the members hash their models once to compare them.
   const rounds: { readonly perSecond: number; readonly cpuUs: number }[] = [];
   for (let round = 0; round < 7; round += 1) {
     const before = cpuMs();

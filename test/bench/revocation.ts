@@ -1,6 +1,7 @@
 /**
- * `npm run bench revocation`: the time from `quorate auth revoke` to the end of the key's connections on three clustered NATS
- * servers in operator mode, with TLS. The command runs as a process of its own, so its start is part of the figure.
+ * `npm run bench revocation`: measures the time from `quorate auth revoke` until the key's connections are closed, on
+ * three clustered NATS servers in operator mode, with TLS. The command is measured both as a separate process, which
+ * includes its start-up, and as a call within this process.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { addIdentity } from '../../console/auth/operator/index.js';
@@ -31,7 +32,8 @@ async function revoke(name: string, run: typeof callQuorate): Promise<{ cutMs: n
   const tls = { caFile: store.authorityFile };
   const connections = await Promise.all(urls.map((url) => openConnection({ servers: [url], name, credsFile, tls })));
   version = connections[0]?.info?.version ?? '';
-  // A push waits for the second after the last one, and the first for the routes between the servers.
+  // Keep two waits out of the measurement: a push waits until the second after the previous push, and the first push
+  // needs the routes between the servers.
   await sleep(1_500);
   const beganAt = performance.now();
   const cut = connections.map(async (connection) => {

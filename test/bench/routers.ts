@@ -1,11 +1,16 @@
 /**
- * `npm run bench routers -- --routers 10000`: many routers on one nats-server and three controller processes. Measures how
- * late an event is for the last of them, how many events a second they all follow, how long until all are in sync after a
- * mass reconnect, what a leader pays for them when nothing happens, and whether any of them misses anything while a
- * nats-server and a leader are killed, the model is restored, and the cluster is rolled back and migrated.
+ * `npm run bench routers -- --routers 10000`: runs many routers against one nats-server and three controller processes.
+ * It measures:
+ * - the delay until an event reaches the last router
+ * - how many events per second all routers can follow
+ * - the time until all routers are in sync after a mass reconnect
+ * - the leader's resource use while the routers are idle
+ * - whether any router misses an event while a nats-server and a leader are killed, the model is restored, and the
+ *   cluster is rolled back and migrated
  *
- * The routers are the client itself, thousands to a process, each with a NATS connection of its own. They share the machine
- * with the controllers and use most of its CPU time, which is given beside each figure, with the load of the machine before.
+ * The routers are real router clients, thousands per process, each with its own NATS connection. They share the machine
+ * with the controllers and use most of its CPU time. Each figure is therefore printed with the routers' CPU time and
+ * the machine's load before the measurement.
  */
 import { loadavg } from 'node:os';
 import type { EntityDraft, OperationView } from '../../messaging/index.js';
@@ -78,7 +83,7 @@ interface Bench {
 
 interface LoadedBench extends Bench {
   readonly load: CountedLoad;
-  /** Written before and after each fault. */
+  /** Number of events to write before and after each fault. */
   readonly someEvents: number;
 }
 
@@ -124,7 +129,10 @@ function quantiles(values: readonly number[]): Readonly<Record<'p50' | 'p99' | '
   return { p50: at(0.5), p99: at(0.99), last: at(1) };
 }
 
-/** With `own`: routers in groups, each with services and identities of its own, and some that are everywhere. */
+/**
+ * The entities of the model. With the scope `own`, routers form groups that each have their own services and
+ * identities, and some services are on all routers.
+ */
 function modelDrafts(): readonly EntityDraft[] {
   const service = (id: string, ...roleAttributes: string[]): EntityDraft => ({
     kind: 'service',
@@ -195,12 +203,12 @@ async function fanOut({ cluster, fleet }: Bench): Promise<Figures> {
 
 interface Speed {
   readonly events: number;
-  /** A second, as `followed`: by all routers. */
+  /** Events written per second. `followed` is the number per second that all routers applied. */
   readonly written: number;
   readonly followed: number;
 }
 
-/** Events a second: written, and followed by all routers. */
+/** Measures how many events per second are written, and how many all routers follow. */
 async function speedOf({ cluster, fleet }: Bench, events: number, numberedFrom: number): Promise<Speed> {
   const fast = new CountedLoad(cluster, { writers, entities: writers, timeoutMs: patienceMs, numberedFrom });
   const startedAt = performance.now();
@@ -232,7 +240,8 @@ async function massReconnect({ cluster, fleet, load, someEvents }: LoadedBench):
   });
   await cluster.nats.restart();
   const startedAt = performance.now();
-  // One, and no more before all have it: on a machine that has too much to do already they would only fall further behind.
+  // Write one event, and no more until all routers have it. The machine is already overloaded, so further writes would
+  // only make the routers fall further behind.
   load.start();
   await load.progress(1);
   await load.stop();
@@ -257,7 +266,10 @@ async function leaderKill({ cluster, load, someEvents }: LoadedBench): Promise<F
   return {};
 }
 
-/** A leader that started later than its routers compares their contents before it shows them as in sync. */
+/**
+ * Transfers leadership to a restarted controller, and waits until it shows all routers as in sync. A leader that
+ * started later than its routers must first compare their models with its own.
+ */
 async function comparison({ cluster }: Bench): Promise<Figures> {
   const [next = ''] = await cluster.followers();
   await cluster.restart(next);
@@ -290,7 +302,7 @@ function duration({ steps, verifications, startedAt, finishedAt }: OperationView
   return { operation: `${((finishedAt ?? 0) - startedAt) / 1000} s: ${took.join(', ')}` };
 }
 
-/** Under load; then each router must have got each event once, in order. */
+/** Injects a fault under load, and then checks that each router received each event once and in order. */
 async function through(
   what: string,
   bench: LoadedBench,
@@ -341,7 +353,10 @@ async function checkAcknowledged({ cluster, load }: LoadedBench): Promise<void> 
   say(`writes: ${load.acknowledged.length} acknowledged, and all are in the journal`);
 }
 
-/** Under no more than the routers can follow while the controllers share the machine with them. */
+/**
+ * Runs the chosen faults. Writes are limited to `perSecondMax`, a rate that the routers can follow while they share the
+ * machine with the controllers.
+ */
 async function faults({ cluster, fleet }: Bench, perSecondMax: number): Promise<void> {
   say(`through each fault ${perSecondMax.toFixed(1)} events a second are written; --load-share changes that`);
   const few = Math.max(1, Math.min(writers, Math.floor(perSecondMax)));

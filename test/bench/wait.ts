@@ -1,6 +1,7 @@
 /**
- * `npm run bench wait`: how long `--wait` takes with many routers that apply each change at once, and what their reports cost
- * while nothing changes. The routers are the client itself, each with a NATS connection of its own, on the controllers' machine.
+ * `npm run bench wait`: measures how long `--wait` takes with many routers that apply each change at once, and the CPU
+ * time that their reports use while nothing changes. The routers are real router clients, each with its own NATS
+ * connection, on the controllers' machine.
  */
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -27,9 +28,12 @@ const given = readOptions(
 );
 const routers = Number(given.routers);
 const patienceMs = 600_000;
-/** Longer than a router's pause between reports, so that each write meets a fleet at rest. */
+/** Pause before each write. It is longer than a router's pause between reports, so that all routers are idle. */
 const restMs = 1_500;
-/** Lets the first heartbeats and the comparison of contents pass. */
+/**
+ * Delay before idle CPU time is measured, which excludes the first heartbeats and the comparison of the routers'
+ * models.
+ */
 const warmUpMs = 6_000;
 
 const cluster = await startCluster();

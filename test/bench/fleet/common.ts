@@ -1,4 +1,4 @@
-/** What the two sides of `npm run bench fleet` share, so that both are measured in the same way. */
+/** Code shared by the Quorate and etcd sides of `npm run bench fleet`, so that both are measured in the same way. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { costOf } from '../costs.js';
 
@@ -13,7 +13,7 @@ export interface Sizes {
   readonly writes: number;
 }
 
-/** Figures by the name of their row. */
+/** Measured values, keyed by their row in the table of results. */
 export type Figures = Record<string, number>;
 
 export const patienceMs = 1_800_000;
@@ -27,7 +27,7 @@ export function quantile(values: readonly number[], share: number): number {
 export const cpuMsOf = (pids: readonly number[]): number => pids.reduce((sum, pid) => sum + costOf(pid).cpuMs, 0);
 export const memoryOf = (pids: readonly number[]): number => pids.reduce((sum, pid) => sum + costOf(pid).rssMb, 0);
 
-/** Seconds of CPU time in a minute. */
+/** Waits for `seconds`, and returns the CPU use of the processes during that time, in CPU seconds per minute. */
 export async function idleCpu(pids: readonly number[], seconds: number): Promise<number> {
   const before = cpuMsOf(pids);
   await sleep(seconds * 1000);

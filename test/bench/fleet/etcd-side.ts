@@ -1,4 +1,4 @@
-/** The rows of `npm run bench fleet` that etcd has too, with a watcher in the place of each router. */
+/** Measures the rows of `npm run bench fleet` that apply to etcd, with one watcher in place of each router. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

@@ -1,6 +1,7 @@
 /**
- * `npm run bench fleet`: what the operator of a fleet feels, in one table, beside etcd with a watcher for each router. Routers
- * and watchers each have a connection of their own, and share the machine with the servers; their own CPU time is given apart.
+ * `npm run bench fleet`: prints one table of the figures that matter to the operator of many routers, compared with
+ * etcd with one watcher per router. Each router and watcher has its own connection. They share the machine with the
+ * servers, so the CPU time of the routers is reported separately.
  */
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

@@ -19,13 +19,13 @@ import {
   valueBytes,
 } from './common.js';
 
-/** The entities that are written during an operation, and therefore differ in the restore. */
+/** Number of entities that are written during an operation, and that the restore therefore changes. */
 const written = 5;
-/** Deliveries a second during an operation: they take the simulated routers about half a core. */
+/** Target rate of event deliveries during an operation. At this rate, the simulated routers use about half a core. */
 const deliveriesPerSecond = 5_000;
 /**
- * A leader compares the members half a minute after its election, and new routers at each full minute. Both recur only every ten
- * minutes, so idle time is measured after them.
+ * A leader compares the members' models half a minute after its election, and the models of new routers at each full
+ * minute. Both comparisons then recur only every ten minutes, so idle CPU time is measured after them.
  */
 const membersComparedMs = 33_000;
 const minuteMs = 60_000;
@@ -34,7 +34,7 @@ const nodeArguments = ['--requests-per-second', '10000000'];
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
 
-/** Routers in groups, each group with services and identities of its own; a few services are on all routers. */
+/** Generates the model: groups of routers, each with its own services and identities, and a few services for all. */
 function* modelDrafts({ routers, entities, groups }: Sizes): Generator<EntityDraft> {
   const draft = (kind: string, id: string, spec: EntityDraft['spec']) => ({ kind, id, name: id, spec });
   yield draft('policy', 'everywhere', { type: 'Dial', routerRoles: ['#all'], serviceRoles: ['#public'] });
@@ -108,7 +108,7 @@ async function delivery({ cluster, fleet }: Setting, rounds: number): Promise<Fi
     const id = `timed-${round}`;
     const sentAt = machineMs();
     await cluster.api.request('model.create', { kind: 'service', id, name: id, spec: { roleAttributes: ['public'] } });
-    // Asking for the result costs the routers' processes time.
+    // Wait before asking for the arrival times, because answering takes CPU time from the router processes.
     await sleep(fleet.routers / 10);
     return (await fleet.arrivals(id, patienceMs)).map((at) => at - sentAt);
   });

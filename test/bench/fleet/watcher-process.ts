@@ -6,7 +6,7 @@ const [count = '0', ...urls] = process.argv.slice(2);
 const watchers = Number(count);
 let times: number[] = [];
 
-/** Tells the bench once every watcher has got an answer. */
+/** Records the arrival of a response, and sends all arrival times to the parent once every watcher has received one. */
 function heard(answer: Buffer): void {
   const start = answer.indexOf('{"kind"');
   if (start >= 0) JSON.parse(answer.toString('utf8', start));
