@@ -114,7 +114,7 @@ test('cancelling an operation that does not exist, or that this leader does not 
   await world.at('restart');
   await world.write('operation-1', (operation) => ({
     ...operation,
-    // As a newer leader would have written it.
+    // Change the record to a workflow that only a newer leader could have written.
     parameters: { workflow: 'levitate', node: 'c' } as unknown as WorkflowParameters,
   }));
   await t.throwsAsync(cancel(world), { message: /does not know the workflow levitate/ });
@@ -129,7 +129,7 @@ test('cancelling an operation that does not exist, or that this leader does not 
     ...operation,
     parameters: { workflow: 'upgrade', node: 'c', from: null },
   }));
-  // The operation goes on by itself once it is known again, so a resume changes nothing.
+  // The operation continues automatically once its workflow is known again, so a resume changes nothing.
   t.is((await resume(world)).state, 'running');
   t.is((await ending).state, 'done');
 });
@@ -150,7 +150,7 @@ test('resume: what was taken back whole begins anew, with all its checks', async
     how: 'anew',
     after: { code: 'operation-failed' },
   });
-  // The answer may have been lost.
+  // Repeating the request, as a client does after a lost answer, has no further effect.
   t.is((await resume(world)).resumptions?.length, 1);
   await world.clock.until(() => world.operation('operation-1').finishedAt !== null, 'it ends');
   t.is(world.operation('operation-1').state, 'done');

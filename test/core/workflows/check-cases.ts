@@ -44,7 +44,7 @@ const progress = (id: string, given: Partial<ProgressView> = {}): ProgressView =
 });
 const away = (id: string) => progress(id, { active: false, lastContactMs: 60_000, match: 10, lag: 990 });
 
-/** Three healthy voters a, b, c led by a; x is blank and answers. */
+/** Facts of a healthy cluster with the voters a, b and c, led by a. The candidate x is blank and answers the probe. */
 export function healthy(parameters: WorkflowParameters): Facts {
   const facts = new World().facts(parameters);
   const members = ['a', 'b', 'c'].map((id) => ({
@@ -85,7 +85,7 @@ const heard = (id: string, given: { clusterId?: string; twice?: boolean; ageMs?:
   };
 };
 
-/** The controller's report on itself before a change of mode. */
+/** The facts that a controller gathers about itself before a change of mode. */
 const mode = (given: Partial<NonNullable<Facts['mode']>>): Change => ({
   mode: {
     standalone: true,
@@ -129,7 +129,7 @@ const learnerX: Change = { configuration: { ...initialConfiguration(['a', 'b', '
 const removedX: Change = { configuration: { ...initialConfiguration(['a', 'b', 'c']), removed: ['x'] } };
 const cAway: Change = { progress: [progress('b'), away('c')] };
 const bAway: Change = { progress: [away('b'), progress('c')] };
-/** The full member is still heard. */
+/** The disk of c is full, but the leader is still in contact with it. */
 const cFull: Change = { progress: [progress('b'), progress('c', { full: true })] };
 const bothAway: Change = { progress: [away('b'), away('c')] };
 
@@ -142,7 +142,7 @@ const restore: WorkflowParameters = {
 const restoreFacts = (given: Partial<RestoreFacts>): Change => ({
   restore: { file: healthyFile(), members: membersAnswering({}), ...given },
 });
-/** Two operators have each begun a timeline, without knowing of each other. */
+/** A conflicting timeline with the same epoch, as if two operators had each begun one independently. */
 const twin = { id: 'twin', epoch: 1 };
 const file = (given: RestoreFacts['file']): Change => restoreFacts({ file: given });
 const answers = (given: Record<string, Partial<RestoreAnswer> | null>): Change =>
@@ -657,7 +657,7 @@ function whole(parameters: WorkflowParameters): Facts {
   }
 }
 
-/** For each check, the other checks that cannot pass when it does not. */
+/** For each check, the other checks that necessarily fail when it fails. */
 export const together: Readonly<Record<string, readonly string[]>> = {
   // Nothing is known of a candidate that does not answer.
   'candidate-reachable': [

@@ -1,4 +1,4 @@
-/** Each check, made to pass, to warn and to fail by the facts alone. */
+/** Tests that each check passes, warns and fails on the corresponding facts. */
 import test from 'ava';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { evaluate, workflows } from '../../../node/workflows/index.js';
@@ -70,7 +70,7 @@ test('no name of a check, step or verification stands for two things', (t) => {
   const parts = [...Object.values(workflows), ...Object.values(leaderlessWorkflows)].flatMap((workflow) => [
     ...workflow.checks.map(({ name, remedy }) => [name, remedy] as const),
     ...[...workflow.steps, ...workflow.verifications].map(
-      // The same part may be about the new controller (NEW) or about the workflow's target (ID).
+      // A step or verification may be shared between the new controller (NEW) and the workflow's target (ID).
       ({ name, title }) => [name, title('ID', workflow.example).replaceAll('NEW', 'ID')] as const,
     ),
   ]);

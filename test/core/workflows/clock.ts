@@ -8,7 +8,7 @@ export class VirtualClock {
     return this.timeMs;
   }
 
-  /** Resolves after the time, or as soon as the signal aborts. */
+  /** Resolves after `durationMs` of virtual time, or as soon as the signal aborts. */
   sleep(durationMs: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted === true) return Promise.resolve();
     return new Promise((resolve) => {

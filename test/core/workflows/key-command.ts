@@ -1,4 +1,6 @@
-/** The command that revokes a controller's key, as the leader sees it in virtual time. */
+/**
+ * Simulates, in virtual time, the reports that the leader receives from the command that revokes a controller's key.
+ */
 import type { KeyReport } from '../../../messaging/index.js';
 import type { World } from './world.js';
 
@@ -6,11 +8,14 @@ export const refusedEverywhere: KeyReport = { state: 'refused', sentence: 'teste
 const revokesInMs = 300;
 
 export interface KeyCommand {
-  /** The leader under which it revoked the key; undefined if it has not. */
+  /** The controller that was the leader when the command revoked the key. Undefined until the key is revoked. */
   revokedUnder?: string | null;
 }
 
-/** It begins when the leader first waits for it. `cutOff`: the controller that loses its connection, if any. */
+/**
+ * Installs the simulated command, which begins when the leader first polls for its report. `cutOff` is the controller
+ * that loses its connection, if any.
+ */
 export function startKeyCommand(world: World, cutOff: string | null, last = refusedEverywhere): KeyCommand {
   const command: KeyCommand = {};
   let beganAt: number | undefined;

@@ -1,4 +1,4 @@
-/** The workflows that take a key from a controller, in which the operator's command does one step. */
+/** Tests the workflows that revoke or rotate a controller's key, in which the operator's command performs one step. */
 import test from 'ava';
 import { isResumable } from '../../../messaging/index.js';
 import { commandSilenceMaxMs, revocationMaxMs } from '../../../node/workflows/steps/keys.js';

@@ -14,9 +14,9 @@ interface Scenario {
   readonly voters?: readonly string[];
   /** Whether the death of the leader may change the outcome. */
   readonly mayEndEarly?: boolean;
-  /** When the dead leader comes back. */
+  /** Delay until the dead leader restarts. */
   readonly backAfterMs?: number;
-  /** Whether only the last actions differ from those of another scenario. */
+  /** Whether to inject faults only at the last actions, because another scenario covers the earlier ones. */
   readonly onlyTheEnd?: boolean;
   readonly spoil?: (world: World) => void;
 }
@@ -125,7 +125,7 @@ const scenarios: readonly Scenario[] = [
   { title: 'transfer', parameters: { workflow: 'transfer', to: 'c' }, mayEndEarly: true },
 ];
 
-/** Either all of it happened, or nothing did. */
+/** Asserts that the operation took effect completely or not at all. */
 function checkWhole(t: ExecutionContext, world: World, ended: Operation, what: string): void {
   const { voters, learners, removed } = world.configuration;
   const { parameters } = ended;
@@ -193,7 +193,10 @@ function* kills(actions: readonly number[]): Generator<Kill> {
   }
 }
 
-/** Long waits only repeat their progress, so the first and the last actions are enough. */
+/**
+ * The numbers of the actions at which to inject a fault. Only the first and last ones are needed, because those in
+ * between are the repeated progress records of a long wait.
+ */
 function worthKilling(total: number, onlyTheEnd = false): readonly number[] {
   return Array.from({ length: total }, (_, at) => at + 1).filter((at) => (at <= 20 && !onlyTheEnd) || at > total - 6);
 }

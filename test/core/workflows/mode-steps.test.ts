@@ -108,7 +108,7 @@ for (const [workflow, what, prepare, said] of [
         begun.mode = prepare ?? begun.mode;
       },
       undefined,
-      // To a standalone controller, every other member that it hears is foreign.
+      // Omit the other members, because a standalone controller would regard them as a foreign cluster.
       workflow === 'migrate' && prepare !== null ? ['a'] : undefined,
     );
     t.is(world.modeChanges, 0);

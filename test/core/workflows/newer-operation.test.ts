@@ -12,7 +12,7 @@ import { World } from './world.js';
 const newer = { min: 1, max: 2 };
 const olga = { requestedBy: 'olga', origin: null };
 const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
-/** The type excludes this workflow, but the log may still hold it. */
+/** A workflow of a newer version. The type excludes it, but the log may still contain it. */
 const parameters = { workflow: 'polish', node: 'c' } as unknown as WorkflowParameters;
 
 /** A step that records which controller ran it. */
@@ -125,7 +125,7 @@ test('leadership goes to who ran it, or to the newest, and never back to where i
   t.is(who('b', voter('a', 2), voter('b', 1), voter('c', 2)), null, 'the one that ran it was downgraded');
   t.is(who('a', voter('a', 2), voter('b', 1)), null);
   t.is(who('b', voter('a', 1), voter('b', 3, 2)), null, 'neither would hear the other');
-  // The chosen leader would never hand back to the previous one.
+  // Leadership never bounces: the chosen leader would not transfer it back to the previous one.
   const all = [1, 2, 3].flatMap((max) => ['a', 'b'].map((id) => voter(`${id}${max}`, max)));
   for (const runner of all)
     for (const self of all) {

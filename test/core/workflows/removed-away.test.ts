@@ -1,9 +1,9 @@
-/** How long a removal waits for a member that does not answer: the silence before the removal counts too. */
+/** Tests how long a removal waits for a member that does not answer. Silence before the removal counts too. */
 import test from 'ava';
 import type { Work } from '../../../node/workflows/definition.js';
 import { awayConfirmMs, untilItKnows } from '../../../node/workflows/remove.js';
 
-/** The wait begins at time 0. `heardAt` is null if the leader has never heard the member. */
+/** Returns how long the verification waits from time 0. `heardAt` is the time of the member's last status, or null. */
 async function waitedMs(heardAt: number | null, leaderStartedAt: number): Promise<number> {
   let now = 0;
   const statuses = {

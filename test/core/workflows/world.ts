@@ -1,6 +1,7 @@
 /**
- * A cluster as workflows see it, in virtual time: one log that the real state machine applies, controllers with an engine
- * each, elections, learners that catch up at a rate, and a way to kill the leader before or after any of its actions.
+ * A simulated cluster for testing workflows in virtual time. It has one log, which the real state machine applies, and
+ * one operation engine per controller. It simulates elections and learners that catch up at a given rate, and can kill
+ * the leader before or after any of its actions.
  */
 
 import { QuorateError } from '../../../messaging/errors.js';
@@ -50,7 +51,7 @@ import { VirtualClock } from './clock.js';
 const commitMs = 5;
 const electionMs = 250;
 const commitTimeoutMs = 5_000;
-/** How long a member takes to fetch the file that is to be restored. */
+/** How long a member takes to fetch the file for a restore. */
 const fetchMs = 200;
 
 type Payload =
@@ -62,17 +63,17 @@ export interface Controller {
   engine: OperationEngine;
   protocol: VersionRange;
   alive: boolean;
-  /** The controller is running, but no other controller hears it. */
+  /** Whether the controller is running, but unreachable for the other controllers. */
   cutOff: boolean;
   state: NodeState;
   /** Entries per second that the controller receives as a learner. With 0, it never catches up. */
   rate: number;
   addedAt: number;
   knowsRemoved: boolean;
-  /** Whether it takes over when leadership is offered. */
+  /** Whether the controller accepts a leadership transfer. */
   takesOver: boolean;
   prepared: boolean;
-  /** Holds the file that is to be restored. */
+  /** Whether the controller has the file for a restore. */
   staged: boolean;
   /** When the controller began to fetch the file. */
   fetchingSince: number | null;
@@ -88,7 +89,7 @@ export interface Kill {
   readonly when: 'before' | 'after';
   /** Whether the proposals in flight at that moment reach the log of the next leader. */
   readonly inFlight: 'kept' | 'lost';
-  /** The time until the controller comes back; absent: never. */
+  /** Delay until the dead controller restarts. If absent, it never restarts. */
   readonly backAfterMs?: number;
 }
 
@@ -97,7 +98,7 @@ export class World {
   readonly store: ModelStore;
   readonly controllers = new Map<string, Controller>();
   readonly errors: unknown[] = [];
-  /** The leaders that report an unknown operation, with that operation. */
+  /** Maps each leader that has raised the alarm for an unknown workflow to the id of the operation. */
   readonly unknownToldBy = new Map<string, string>();
   /** Every action of every leader, in order. */
   readonly actionsTaken: string[] = [];
@@ -105,23 +106,23 @@ export class World {
   term = 1;
   kill: Kill | undefined;
   struck = false;
-  /** Whether a proposal was in flight when the leader was struck. */
+  /** Whether a proposal was in flight when the fault in `kill` was injected. */
   struckInFlight = false;
   /** Whether proposals are committed. False simulates a leader that has lost its quorum, and does not know it yet. */
   committing = true;
   /** Whether a running member learns of its removal. */
   removedLearn = true;
-  /** The index that the leader remembers for a learner that has forgotten everything. */
+  /** The match index that the leader remembers for a learner that has lost its data. */
   acknowledged = 0;
   /** Overrides the learner's match index, relative to the leader's log. */
   matchOverride: (() => number) | undefined;
   private lastIndex = 1;
-  /** Proposed and not committed, oldest first. */
+  /** Entries that are proposed but not committed, oldest first. */
   private inFlight: { readonly entry: Entry; readonly settle: (outcome: Outcome | QuorateError) => void }[] = [];
 
-  /** In the new leader's log, not committed yet. */
+  /** Uncommitted entries of the previous leader that are in the new leader's log. */
   private inherited: Entry[] = [];
-  /** Changes of membership that were committed. */
+  /** Number of membership changes that were committed. */
   changesCommitted = 0;
   restoresApplied = 0;
   /** The state of the routers, if there are any. */
@@ -131,7 +132,7 @@ export class World {
   indexType: IndexType = 'raft';
   /** Number of changes of mode. The world only counts them, because it has no files. */
   modeChanges = 0;
-  /** The facts before a change of mode. */
+  /** The facts that the checks of a migration or rollback receive. */
   mode: Pick<Facts, 'mode' | 'routers'> = { routers: [] };
   /** The report of the command that revokes a key. By default, there is no such command. */
   keyReport: Actions['keyReport'] = () => undefined;
@@ -162,7 +163,9 @@ export class World {
     return found;
   }
 
-  /** The operator stops the controller after a while, and starts this version a while later. */
+  /**
+   * Simulates an operator who stops the controller after one second, and starts the given version two seconds later.
+   */
   installLater(id: string, version: string): void {
     const controller = this.controller(id);
     this.clock.at(this.clock.now() + 1_000, () => {
@@ -173,7 +176,7 @@ export class World {
     });
   }
 
-  /** The controller loses its connection for good. If it leads, an election follows. */
+  /** Disconnects the controller permanently. If it is the leader, an election follows. */
   disconnect(id: string): void {
     this.controller(id).alive = false;
     if (this.leader !== id) return;
@@ -197,7 +200,7 @@ export class World {
     if (this.leader !== null) this.controller(this.leader).engine.resume();
   }
 
-  /** Adds a controller that was joined as a learner before. */
+  /** Adds the controller as a learner directly, as if an earlier operation had joined it. */
   addLearner(id: string): void {
     this.lastIndex += 1;
     this.controller(id).prepared = true;
@@ -216,7 +219,7 @@ export class World {
     return this.operation(id);
   }
 
-  /** Asks the leader, and retries when leaders die, as a client does. */
+  /** Sends a request to the leader's engine, and retries if leaders die, as a client does. */
   async ask<Result>(request: (engine: OperationEngine) => Promise<Result>): Promise<Result> {
     const asked: { result: PromiseSettledResult<Result> | undefined } = { result: undefined };
     const attempt = async (): Promise<void> => {
@@ -389,7 +392,7 @@ export class World {
     this.lastIndex -= lost.length;
   }
 
-  /** Commits what is in flight, if there is a quorum. */
+  /** Commits the pending entries, if there is a quorum. */
   commit(): void {
     if (!this.committing || this.leader === null || !this.hasQuorum()) return;
     for (const entry of this.inherited.splice(0)) this.applyEntry(entry);
@@ -489,7 +492,7 @@ export class World {
       snapshotProgress: () => null,
       status: (id) => this.statusOf(id),
       gather: (parameters) => Promise.resolve(this.facts(parameters)),
-      // A migration as a whole is tried with real processes: see test/system/e2e/migration.test.ts.
+      // Only parts of a migration are simulated. test/system/e2e/migration.test.ts tests all of it with real processes.
       allPublished: () => Promise.resolve(this.published),
       changeMode: (indexType) => this.counted(self, `count by ${indexType}`, () => this.changeMode()),
       adoptRouters: ({ epoch, timelineId }) =>
@@ -625,7 +628,7 @@ export class World {
     throw new QuorateError(running ? 'operation-running' : 'version-mismatch');
   }
 
-  // ---------------------------------------------------------------------------------------------------- what is seen
+  // ---------------------------------------------------------------------------------------------- statuses and facts
 
   private progressOf(self: string, id: string): ReturnType<Actions['progress']> {
     if (this.leader !== self || id === self || !membersOf(this.configuration).includes(id)) return undefined;

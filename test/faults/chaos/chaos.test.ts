@@ -1,15 +1,18 @@
-/** The short run: one round of every kind of fault on real processes. The long one: `npm run faults chaos -- --minutes N`. */
+/**
+ * A short chaos run: one round with every kind of fault on real processes. For a long run, use
+ * `npm run faults chaos -- --minutes N`.
+ */
 import test from 'ava';
 import { describeRound } from './report.js';
 import { startChaos } from './rounds.js';
 
 const faultsMs = 20_000;
-/** Clients rest longer than in the long run, because other tests share the processors. */
+/** Clients pause longer between requests than in the long run, because other tests share the CPUs. */
 const thinkMsMax = 200;
 const given = process.env['CHAOS_SEED'];
 
 test('five controllers on three nats-servers come through killing, pausing and cutting with one history', async (t) => {
-  // On a machine that has no processors to give, waiting takes as long as it takes.
+  // The timeout is generous, because the round's own limits exclude the time spent waiting for a CPU.
   t.timeout(1_200_000);
   const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
   t.log(`seed ${seed}: CHAOS_SEED=${seed} npm test -- test/faults/chaos/chaos.test.ts`);

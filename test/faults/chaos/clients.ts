@@ -1,6 +1,6 @@
 /**
- * Clients of the API that create, update (with and without compare-and-set), delete and read a few keys, and note when each
- * request began, when it was answered, and what the answer was. A request that was given up has an unknown outcome.
+ * API clients that create, update (with and without compare-and-set), delete and read a few keys. They record when each
+ * request began, when it was answered, and the answer. A request that a client abandons has an unknown outcome.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError } from '../../../messaging/errors.js';
@@ -23,34 +23,42 @@ export interface Acknowledged {
 export interface History {
   readonly operations: readonly EntityOperation[];
   readonly acknowledged: readonly Acknowledged[];
-  /** Refusals that clients of ours should never see: neither the model's nor one that says "try again". */
+  /** Errors that a client should never see: they are neither a rejection by the model nor retryable. */
   readonly unexpected: readonly string[];
   /** Longest time without any acknowledged write, in milliseconds. */
   readonly longestGapMs: number;
 }
 
 export interface Clients {
-  /** Waits until so many more writes were acknowledged. */
+  /** Waits until the given number of further writes has been acknowledged. */
   progress(writes: number, timeoutMs: number): Promise<void>;
-  /** From now on they go on at leisure: there are writes while something else is waited for, and no load. */
+  /** Slows the clients down, so that writes continue during a long wait without loading the cluster. */
   calm(): void;
-  /** Ends when every request that is under way has been answered or given up. */
+  /** Stops the clients. Resolves when every request in flight has been answered or abandoned. */
   stop(): Promise<History>;
 }
 
 export const entityKind = 'service';
-/** At a time; they are replaced by fresh ones now and then, so that each key's history stays short enough to be judged. */
+/**
+ * Number of keys in use at a time. The keys are replaced periodically, so that each key's history stays short enough
+ * for the linearizability check.
+ */
 const keysAtOnce = 4;
 const freshKeysEveryMs = 4_000;
 const calmThinkMsMax = 400;
-/** Most clients wait until all faults of one kind are over; some give up soon, and leave an unknown outcome behind. */
+/**
+ * Timeout of most requests, which is long enough to outlast the faults. Some requests use the short timeout instead, so
+ * that the history contains unknown outcomes.
+ */
 const patienceMs = 15_000;
 const shortPatienceMs = 300;
 const shortPatienceShare = 0.1;
-/** The refusals that these requests may get. */
+/** Error codes with which the model may legitimately reject these requests. */
 const refusals: ReadonlySet<string> = new Set(['already-exists', 'not-found', 'version-mismatch']);
 
-/** One client for each of `apis`. `label` begins every key: keys of two runs on one cluster differ. */
+/**
+ * Starts one client for each of `apis`. `label` prefixes every key, so that two runs on one cluster use different keys.
+ */
 export function startClients(apis: readonly ApiClient[], label: string, random: Random, thinkMsMax = 25): Clients {
   const operations: EntityOperation[] = [];
   const acknowledged: Acknowledged[] = [];
@@ -96,7 +104,7 @@ export function startClients(apis: readonly ApiClient[], label: string, random: 
         output = answer.output;
         note(key, input, answer);
       } catch (error) {
-        // Full disks refuse at once, and take writes again when there is room.
+        // `storage-full` is expected too: a cluster with full disks rejects writes at once, until space is freed.
         const isDiskFull = error instanceof QuorateError && error.code === 'storage-full';
         if (!isRetryable(error) && !isDiskFull) unexpected.push(`${client}, ${input.type} ${key}: ${describe(error)}`);
       }
@@ -126,12 +134,15 @@ export function startClients(apis: readonly ApiClient[], label: string, random: 
 
 interface Answer {
   readonly output: EntityOutput;
-  /** 0 for a refusal, like `index`. */
+  /** Epoch of the position in the answer. Both `epoch` and `index` are 0 if the request was rejected. */
   readonly epoch: number;
   readonly index: number;
 }
 
-/** @throws QuorateError where the outcome is not known */
+/**
+ * Sends one request, and returns its answer. A rejection by the model counts as an answer.
+ * @throws QuorateError if the outcome is unknown
+ */
 async function perform(api: ApiClient, key: string, input: EntityInput, timeoutMs: number): Promise<Answer> {
   try {
     const { entity, position } = await send(api, key, input, timeoutMs);

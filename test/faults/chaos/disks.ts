@@ -1,6 +1,6 @@
 /**
- * Disks that fill up while clients write: that of each controller in turn, then of two at once. `chaos:lanes` starts this script
- * in its own mount namespace, where it can have small file systems.
+ * Fills disks while clients write: first each controller's in turn, then two at once. `npm run faults lanes` starts
+ * this script in its own mount namespace, where it can mount small file systems.
  */
 import { exec } from 'node:child_process';
 import path from 'node:path';
@@ -14,7 +14,9 @@ import { describe, lostOf, say, writesGoOn } from './lanes.js';
 import { observe } from './silence.js';
 
 const diskBytes = 2 ** 30;
-/** Size of the file that takes the last free space. The controllers must not use this much before the disk is resized. */
+/**
+ * Size of the file that fills the remaining space. The controllers must not use this much before the disk is resized.
+ */
 const ballastBytes = 32 << 20;
 const changeMaxMs = 60_000;
 const [writers = 8, bytes = 4_000, faultMs = 8_000] = process.argv.slice(2, 5).map(Number);
@@ -31,7 +33,7 @@ const cluster = await startCluster({
 });
 const observer = await observe([cluster.natsUrl], cluster.name, { writers, bytes });
 
-/** Works on all disks at once and in other processes, because this one writes and watches meanwhile. */
+/** Runs a shell command for all the given disks in parallel, without blocking this process's writers and observer. */
 async function onDisks(ids: readonly string[], command: (directory: string) => string): Promise<void> {
   await Promise.all(ids.map((id) => promisify(exec)(command(disks.get(id)?.directory ?? ''))));
 }

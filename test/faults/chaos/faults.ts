@@ -1,4 +1,4 @@
-/** Carries planned faults out on real processes, and mends each when its time is over. */
+/** Injects planned faults into real processes, and heals each fault when its duration has passed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TestCluster } from '../../support/cluster.js';
 import type { NatsServer } from '../../support/nats.js';
@@ -9,25 +9,25 @@ import type { NatsCluster } from './nats-cluster.js';
 import type { Fault, FaultKind } from './plan.js';
 import type { RouteProxy } from './route-proxy.js';
 
-/** The targets of faults; each has one fault at a time. */
+/** The targets of faults. Each target has at most one fault at a time. */
 export interface Targets {
   readonly cluster: TestCluster;
   readonly nats: NatsCluster;
-  /** Undefined where syncs cannot be delayed. */
+  /** Delays the controllers' syncs. Undefined on systems where that is not possible. */
   readonly disks: SlowDisks | undefined;
-  /** Controllers that should be running: members, and joining candidates. Changes with joins and removals. */
+  /** Controllers that should be running: members and joining candidates. The set changes with joins and removals. */
   readonly controllers: Set<string>;
 }
 
 export interface FaultCount {
   fired: number;
-  /** Faults that were skipped because all their targets were broken already. */
+  /** Number of faults that were skipped, because no target was available or their request failed. */
   skipped: number;
 }
 
 export interface FaultReport {
   readonly counts: Readonly<Partial<Record<FaultKind, FaultCount>>>;
-  /** Processes that ended and were not killed. */
+  /** One message for each process that exited without being killed. */
   readonly problems: readonly string[];
 }
 
@@ -35,7 +35,7 @@ const transferTimeoutMs = 1_500;
 const snapshotTimeoutMs = 5_000;
 const natsRestartTimeoutMs = 30_000;
 
-/** Resolves when the last fault is mended. `say` hears of each. */
+/** Injects the faults, and reports each through `say`. Resolves when the last fault has been healed. */
 export async function carryOut(
   faults: readonly Fault[],
   targets: Targets,
@@ -58,7 +58,7 @@ class Injector {
   readonly problems = new Set<string>();
   readonly #targets: Targets;
   readonly #say: (line: string) => void;
-  /** The broken targets: ids of controllers, urls of servers, names of routes. */
+  /** The targets that currently have a fault: controller ids, server URLs and route names. */
   readonly #broken = new Set<string>();
 
   constructor(targets: Targets, say: (line: string) => void) {
@@ -67,7 +67,8 @@ class Injector {
   }
 
   async carryOut(fault: Fault): Promise<void> {
-    // While all controllers are down, a fault waits: it may be the only one of its kind in the round.
+    // If all controllers have a fault, wait instead of skipping this one. It may be the only one of its kind in the
+    // round.
     while (this.#freeControllers().length === 0)
       await eventually(() => this.#freeControllers().length > 0, { what: 'a controller to run again' });
     this.findDead();
@@ -113,7 +114,9 @@ class Injector {
     }
   }
 
-  /** A controller that ended by itself: nothing that happens here may end one. */
+  /**
+   * Records a problem for each controller that exited without being killed. No fault may cause a controller to exit.
+   */
   findDead(): void {
     const { cluster, controllers } = this.#targets;
     for (const id of controllers) {
@@ -127,7 +130,7 @@ class Injector {
     this.counts[kind][what] += 1;
   }
 
-  /** Breaks these, which nothing else breaks meanwhile. */
+  /** Runs a fault on the named targets, and keeps other faults away from them meanwhile. */
   async #break(
     fault: Fault,
     names: readonly string[],
@@ -144,7 +147,7 @@ class Injector {
     }
   }
 
-  /** Asks for something that may well be refused, or be lost, in the middle of other faults. */
+  /** Runs a fault that consists of an API request. If other faults make the request fail, it counts as skipped. */
   async #ask(fault: Fault, work: (targets: Targets) => Promise<void>): Promise<void> {
     try {
       await work(this.#targets);
@@ -163,7 +166,10 @@ class Injector {
     await Promise.all(ids.map((id) => cluster.restart(id)));
   }
 
-  /** The controller stays free for other faults, so that it may be killed in the middle of a slow sync. */
+  /**
+   * Delays a controller's syncs. Other faults may still hit the controller, so that it can be killed during a slow
+   * sync.
+   */
   async #slowDown(fault: Fault): Promise<void> {
     const { cluster, disks } = this.#targets;
     const id = this.#controllerFor(fault);
@@ -209,7 +215,7 @@ class Injector {
 async function killServer(server: NatsServer, downMs: number): Promise<void> {
   await server.kill();
   await sleep(downMs);
-  // Another connection may hold the server's port for a moment.
+  // Retry, because another connection may occupy the server's port for a moment.
   await eventually(() => server.restart().then(() => true), {
     what: `${server.url} to run again`,
     timeoutMs: natsRestartTimeoutMs,

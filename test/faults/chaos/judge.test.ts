@@ -1,4 +1,4 @@
-/** A judge that finds nothing wrong is worth something only if it finds what is wrong. */
+/** Tests that the checker of chaos rounds detects each kind of violation, so that a passing round is meaningful. */
 import test from 'ava';
 import type { ModelChange } from '../../../messaging/index.js';
 import type { EntityOperation } from '../simulator/entity-history.js';

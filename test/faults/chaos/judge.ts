@@ -1,17 +1,19 @@
-/** Judges the evidence after the faults have ended. Pure: needs no cluster and no clock. */
+/**
+ * Checks the clients' history and the members' journals after the faults have ended. Pure: needs no cluster or clock.
+ */
 import type { ModelChange } from '../../../messaging/index.js';
 import { checkEntityHistory, describeHistory } from '../simulator/entity-history.js';
 import type { Acknowledged, History } from './clients.js';
 
 export interface Evidence {
   readonly history: History;
-  /** Index of the last change before the clients began; 0 where there was none. */
+  /** Index of the last change before the clients began, or 0 if there was none. */
   readonly beforeIndex: number;
-  /** The changes after that, as each member holds them in its journal. */
+  /** The changes after `beforeIndex` in each member's journal, by member id. */
   readonly journals: ReadonlyMap<string, readonly ModelChange[]>;
 }
 
-/** One sentence for each thing that is wrong. */
+/** Runs all checks, and returns one sentence for each violation. */
 export function judge({ history, beforeIndex, journals }: Evidence): readonly string[] {
   const { acknowledged, operations } = history;
   return [
@@ -21,15 +23,18 @@ export function judge({ history, beforeIndex, journals }: Evidence): readonly st
   ];
 }
 
-/** The contents of one timeline. */
+/** The evidence for checking the journals of one timeline. */
 export interface JournalEvidence extends Pick<Evidence, 'journals' | 'beforeIndex'> {
-  /** On this timeline. */
+  /** The writes that were acknowledged on this timeline. */
   readonly acknowledged: readonly Acknowledged[];
-  /** Values that may stand in it. */
+  /** The values that may appear in the journals. */
   readonly invited: ReadonlySet<number>;
 }
 
-/** All hold the same, in one chain, with all that was acknowledged, and nothing twice. */
+/**
+ * Checks that all members have the same journal, that it has no gaps, that it contains every acknowledged write, and
+ * that it contains no duplicate or unexpected value.
+ */
 export function judgeJournals(evidence: JournalEvidence): readonly string[] {
   const { journals, beforeIndex, acknowledged, invited } = evidence;
   const [reference] = journals;
@@ -100,7 +105,10 @@ function lost(changes: readonly ModelChange[], acknowledged: readonly Acknowledg
   });
 }
 
-/** Each value is written by one request: it stands in the journal at most once, and not at all where that was refused. */
+/**
+ * Checks that each value appears in the journal at most once, and never if its request was rejected. Every request
+ * writes a unique value.
+ */
 function uninvited(changes: readonly ModelChange[], invited: ReadonlySet<number>): string[] {
   const seen = new Set<number>();
   return changes.flatMap((change) => {
@@ -113,7 +121,9 @@ function uninvited(changes: readonly ModelChange[], invited: ReadonlySet<number>
   });
 }
 
-/** Each client saw what it would have seen if all had come one after the other. */
+/**
+ * Checks that the history is linearizable: each client saw what it would have seen if all requests had run serially.
+ */
 export function judgeOrder(operations: History['operations']): readonly string[] {
   const verdict = checkEntityHistory(operations);
   switch (verdict.verdict) {

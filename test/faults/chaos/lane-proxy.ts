@@ -1,24 +1,24 @@
 /**
- * A stretch of network in front of a nats-server, on which each connection can be broken alone: clients say their name when
- * they connect, and a fault picks connections by it.
+ * A TCP proxy in front of a nats-server that can break individual connections. Clients send their name when they
+ * connect, and a fault selects connections by that name.
  */
 import { createServer, connect as openSocket, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export type LaneFault =
-  /** Connections end, and new ones end as soon as they have said their name. */
+  /** Connections are closed, and new ones are closed as soon as they have sent their name. */
   | 'cut'
-  /** Nothing passes and nothing ends, also on new connections, until it is mended. */
+  /** Connections, including new ones, stay open but forward nothing until the fault is healed. */
   | 'paused'
-  /** Open connections stay open and pass nothing, for ever. New connections work. */
+  /** Existing connections stay open, but never forward anything again. New connections work. */
   | 'half-open'
-  /** A few kilobytes a second. */
+  /** Throughput is limited to a few kilobytes a second. */
   | 'slowed';
 
 export interface LaneProxy {
   readonly port: number;
   break(fault: LaneFault, isHit: (name: string) => boolean): void;
-  /** Open connections still receive, but lose all that they send. New connections work. */
+  /** Drops everything that the selected open connections send, while they still receive. New connections work. */
   mute(isHit: (name: string) => boolean): void;
   mend(): void;
   close(): Promise<void>;
@@ -44,7 +44,7 @@ export async function startLaneProxy(targetPort: number): Promise<LaneProxy> {
     return broken !== undefined && broken.fault !== 'half-open' && broken.isHit(pair.name) ? broken.fault : undefined;
   };
 
-  /** Passes on what comes, at the pace that the fault of the moment allows. */
+  /** Forwards data from one socket to the other, at the rate that the current fault allows. */
   async function carry(pair: Pair, from: Socket, to: Socket): Promise<void> {
     try {
       for await (const read of from) {
@@ -68,7 +68,7 @@ export async function startLaneProxy(targetPort: number): Promise<LaneProxy> {
         }
       }
     } catch {
-      // One end broke: the other is ended below.
+      // One socket failed. Both are closed below.
     }
     end(pair);
   }

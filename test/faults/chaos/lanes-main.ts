@@ -1,6 +1,6 @@
 /**
- * `npm run faults lanes`: how long writes stop when one connection breaks, a disk is full, or NATS servers restart, and what the
- * status says meanwhile.
+ * `npm run faults lanes`: measures how long writes stop when one connection breaks, a disk is full, or NATS servers
+ * restart, and what the status reports meanwhile.
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

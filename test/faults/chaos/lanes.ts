@@ -1,6 +1,7 @@
 /**
- * Each connection of the leader broken alone, in every way, while clients write; then the nats-server paused again and
- * again. Measures how long writes stop, how long the status says nothing of it, and how many connections are left.
+ * Breaks each of the leader's connections individually, with every kind of fault, while clients write. Also pauses the
+ * nats-server repeatedly. Measures how long writes stop, how long the status fails to report that, and how many
+ * connections are left.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
@@ -14,7 +15,7 @@ export interface LanesOptions {
   readonly load: Load;
   /** How long each fault lasts. */
   readonly faultMs: number;
-  /** Another build's program, to compare with. */
+  /** Path of another build's quorate.js, to run for comparison. */
   readonly program?: string;
   readonly say: (line: string) => void;
 }
@@ -23,15 +24,21 @@ export const laneNames = ['control', 'bulk', 'service'] as const;
 export const laneFaults = ['cut', 'half-open', 'paused', 'slowed'] as const satisfies readonly LaneFault[];
 
 const settleMs = 2_000;
-/** Long enough that requests under way at its beginning and end say little. */
+/**
+ * Period over which entries and writes are counted. It is long enough that the requests in flight at its start and end
+ * hardly matter.
+ */
 const countedMs = 10_000;
 const recoverMaxMs = 180_000;
 
 export interface Lanes {
   round(lane: (typeof laneNames)[number], fault: LaneFault): Promise<Silence>;
-  /** Pauses the nats-server; answers how many connections each controller has afterwards, and entries for each write. */
+  /**
+   * Pauses the nats-server repeatedly, and prints the number of log entries and of writes afterwards. Returns how many
+   * connections each controller then has.
+   */
   pauseServer(times: number, pausedMs: number): Promise<Readonly<Record<string, number>>>;
-  /** Ends the writes. Answers how many that were acknowledged are not in the model. */
+  /** Stops the writers, and returns the number of acknowledged writes that are missing from the model. */
   lost(): Promise<number>;
   end(): Promise<void>;
 }
@@ -81,7 +88,7 @@ export function worseOf(one: Silence, other: Silence): Silence {
   };
 }
 
-/** Until there were writes again for a while; answers how long that took. */
+/** Waits for an acknowledged write and then for `settleMs`. Returns the observer's measurements up to then. */
 export async function writesGoOn(observer: Observer): Promise<Silence> {
   const before = observer.acknowledged.size;
   await eventually(() => observer.acknowledged.size > before, { what: 'writes to go on', timeoutMs: recoverMaxMs });

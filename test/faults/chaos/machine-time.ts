@@ -1,21 +1,24 @@
 /**
- * A clock that leaves out the time in which processes waited for a CPU. On a busy machine, a limit in elapsed time would say
- * nothing about the cluster. Linux counts this wait for each process; elsewhere all time counts.
+ * A clock that excludes the time in which processes waited for a CPU. On a busy machine, exceeding a wall-clock limit
+ * would not show a fault of the cluster. Linux reports this wait for each process; on other systems, all time counts.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WaitedInVain } from '../../support/wait.js';
 
 const lookEveryMs = 100;
-/** By the clock of the wall: after this the machine is given up. */
+/** Wall-clock limit, after which a wait fails however busy the machine is. */
 export const wallMaxMs = 900_000;
 
 export interface MachineTime {
-  /** The outcome of `work`, or an error once every process has had so much time in which it did not wait for a processor. */
+  /** Settles like `work`, or rejects after `limitMs` of time in which none of the processes was waiting for a CPU. */
   within<T>(work: Promise<T>, what: string, limitMs: number): Promise<T>;
 }
 
-/** `processes`: ids of those that have to get on. `waitedMs`: of one; for tests. */
+/**
+ * Creates the clock. `processes` returns the ids of the processes that must make progress. `waitedMs` returns how long
+ * one process has waited for a CPU, and is replaced in tests.
+ */
 export function machineTimeOf(
   processes: () => readonly number[],
   waitedMs: (pid: number) => number | undefined = waitedForProcessor,
@@ -51,7 +54,7 @@ export function machineTimeOf(
   };
 }
 
-/** The second figure of `/proc/PID/schedstat`, in nanoseconds. */
+/** Total milliseconds that a process has waited for a CPU. /proc/PID/schedstat has it as its second field, in ns. */
 function waitedForProcessor(pid: number): number | undefined {
   try {
     return Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e6;

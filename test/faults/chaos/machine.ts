@@ -1,7 +1,7 @@
 /**
- * Faults of the machine while clients write: slow syncs, logs that are closed, unread or full, and mounts that hang or vanish.
- * `chaos:lanes` starts this script in its own mount namespace. Arguments: the duration of each fault in milliseconds, a pattern
- * for the names of the rounds, and the program of another build.
+ * Injects faults of the host while clients write: slow syncs, logs that are closed, unread or full, and mounts that
+ * hang or vanish. `npm run faults lanes` starts this script in its own mount namespace. Arguments: the duration of each
+ * fault in milliseconds, a pattern for the names of the rounds, and the program of another build.
  */
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
@@ -28,7 +28,7 @@ const mountPoint = temporaryDirectory('mount');
 mount('--bind', volume.directory, mountPoint);
 const cluster = await startCluster({
   env: disks?.env,
-  // At this level each request is a line of the log.
+  // At the level `debug`, each request produces a log line.
   nodeArguments: ['--log-level', 'debug', '--backup-every', '4s', '--backup-keep', '1', '--backup-dir', mountPoint],
   launch: { main },
 });
@@ -37,7 +37,7 @@ const found: Silence[] = [];
 
 type Mend = () => unknown;
 
-/** `reported`: the code of a reason that the status must give during the fault. */
+/** Runs one fault. `reported` is the reason code that the health status must show during the fault, if any. */
 async function round(name: string, reported: string | null, begin: () => Mend | Promise<Mend>): Promise<void> {
   if (!new RegExp(only).test(name)) return;
   await untilHealth(cluster, 'a healthy cluster', ({ level }) => level === 'ok');
@@ -77,7 +77,7 @@ async function slowSyncs(): Promise<void> {
   );
 }
 
-/** Restarts the controllers one by one with other targets for their logs. */
+/** Restarts the controllers one by one, with their logs redirected to the given paths. */
 async function logTo(targetOf: (id: string) => string | undefined): Promise<void> {
   for (const id of ids) {
     await cluster.restart(id, { main, stderrTo: targetOf(id) });
@@ -85,7 +85,7 @@ async function logTo(targetOf: (id: string) => string | undefined): Promise<void
   }
 }
 
-/** Sends the logs to pipes that nobody reads, and returns a function that closes their reading ends. */
+/** Sends the logs to pipes that are never read, and returns a function that closes their reading ends. */
 async function logToPipes(): Promise<() => void> {
   const folder = temporaryDirectory('pipes');
   const readers = ids.map((id) => {
@@ -115,7 +115,10 @@ async function brokenLogs(): Promise<void> {
   });
 }
 
-/** Mounts a FUSE file system that nobody serves: every access waits, as on a hard NFS mount. Undefined if that is not allowed. */
+/**
+ * Mounts a FUSE file system without a server, so that every access blocks, as on a hard NFS mount. Returns a function
+ * that unmounts it, or undefined if mounting is not allowed.
+ */
 function hang(directory: string): Mend | undefined {
   try {
     const device = openSync('/dev/fuse', 'r+');

@@ -1,6 +1,7 @@
 /**
- * `npm run faults chaos -- --minutes N --seed S`: rounds of chaos on one cluster of real processes, until the time is over or
- * something is wrong. The seed repeats which faults are planned and what clients ask; processes and the machine do the rest.
+ * `npm run faults chaos -- --minutes N --seed S`: runs chaos rounds on one cluster of real processes, until the time is
+ * up or a round finds a problem. The seed determines the planned faults and the clients' requests, but not the timing
+ * of the processes.
  */
 import { readOptions } from '../../support/options.js';
 import { describeRound } from './report.js';

@@ -1,10 +1,10 @@
-/** Three nats-servers as one NATS cluster, each pair joined by one route, which leads through a proxy of ours. */
+/** A NATS cluster of three nats-servers. Each pair is joined by one route, which passes through a test proxy. */
 import { type NatsServer, startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 import { type RouteProxy, startRouteProxy } from './route-proxy.js';
 
 export interface Route {
-  /** Places of the two servers, e.g. `0-2`. */
+  /** Indexes of the two servers, for example `0-2`. */
   readonly name: string;
   readonly proxy: RouteProxy;
 }
@@ -17,8 +17,8 @@ export interface NatsCluster {
 }
 
 /**
- * Servers tell each other of one another and then connect directly, past the proxy. So each tells of an address where
- * nobody listens: then the routes that are configured are the only ones.
+ * The route address that every server advertises. Servers learn each other's addresses by gossip, and would then
+ * connect directly and bypass the proxies. Nothing listens on this address, so the configured routes are the only ones.
  */
 const nowhere = '127.0.0.1:1';
 

@@ -1,4 +1,4 @@
-/** A round as one line for people. */
+/** Formats the report of a round as one human-readable line. */
 import type { RoundReport } from './rounds.js';
 
 export function describeRound(report: RoundReport): string {

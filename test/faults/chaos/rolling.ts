@@ -1,4 +1,4 @@
-/** Three nats-servers restarted one after the other, as an upgrade of them does, while clients write. */
+/** Restarts three nats-servers one after the other, as in a rolling upgrade, while clients write. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../support/cluster.js';
 import { type NatsServer, startNatsServer } from '../../support/nats.js';
@@ -15,11 +15,14 @@ export interface RollingOptions {
 
 const serverCount = 3;
 const downMs = 2_000;
-/** The operator's pause between two servers. */
+/** The pause that an operator would make between the restarts of two servers. */
 const betweenMs = 5_000;
 const homeMaxMs = 60_000;
 
-/** Each controller lists its own server first. Answers how long writes stopped, how many were lost, and whether all came home. */
+/**
+ * Runs the rolling restart. Each controller lists its preferred server first. Returns how long writes stopped, how many
+ * were lost, and whether all controllers reconnected to their preferred server (`home`).
+ */
 export async function restartRolling({
   load,
   program,

@@ -1,6 +1,7 @@
 /**
- * Chaos in rounds on one cluster: clients work, faults happen, one controller joins and one is removed; then the faults
- * stop, everything must come to rest in time, and the judge looks at what is left.
+ * Runs chaos rounds on one cluster. In each round, clients send requests while faults are injected, one controller
+ * joins, and one is removed. Then the faults stop, the cluster must recover within a time limit, and `judge` checks the
+ * clients' history and the journals.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
@@ -26,7 +27,7 @@ export interface Chaos {
 export interface RoundReport {
   readonly problems: readonly string[];
   readonly faults: FaultReport['counts'];
-  /** Operations of clients, by outcome. */
+  /** Number of client operations, by outcome. */
   readonly operations: Readonly<Record<'done' | 'refused' | 'unknown', number>>;
   readonly acknowledgedWrites: number;
   readonly longestGapMs: number;
@@ -41,7 +42,7 @@ const controllerCount = 5;
 const natsServerCount = 3;
 const clientCount = 6;
 const clientConnections = 3;
-/** Often, so that members that were away need snapshots, and compaction happens among the faults. */
+/** Compact the log often, so that members that were down need snapshots, and compactions coincide with faults. */
 const compaction = ['--compact-every', '30', '--compact-keep', '10'];
 /** Time limits after the faults have stopped, in machine time (`machine-time.ts`). */
 const membershipTimeoutMs = 40_000;
@@ -164,7 +165,9 @@ async function startCandidate({ cluster, controllers, joiners }: World): Promise
   return id;
 }
 
-/** One joins and one leaves while faults happen: whatever refuses or interrupts that, it is asked again. */
+/**
+ * Joins one controller and removes another during the faults. Each is retried whenever it is rejected or interrupted.
+ */
 async function changeMembers(world: World, first: string, leaving: string, stopping: AbortSignal): Promise<void> {
   const { cluster, controllers, say } = world;
   let joining = first;
@@ -199,7 +202,7 @@ async function changeMembers(world: World, first: string, leaving: string, stopp
   say(`${leaving} was removed`);
 }
 
-/** Works until it says that there is nothing to do any more. */
+/** Calls `work` repeatedly until it returns true. Throws if the round ends first. */
 async function untilDone(work: () => Promise<boolean>, stopping: AbortSignal, say: World['say']): Promise<void> {
   while (!stopping.aborted) {
     try {
@@ -233,7 +236,7 @@ async function comesToRest(
       return machine.within(known, what, knowsTimeoutMs);
     })),
   ];
-  // Where that came to nothing it is a member, and looked at like the others.
+  // If the removal failed, the controller is still a member. Keep it running, so that it is checked like the others.
   if (!world.controllers.has(leaving)) await cluster.stop(leaving);
   return problems;
 }
@@ -252,7 +255,7 @@ function machineOf({ cluster, nats, controllers }: World): MachineTime {
 async function journalsOf({ cluster, controllers, last }: World): Promise<ReadonlyMap<string, readonly ModelChange[]>> {
   const journals = new Map<string, readonly ModelChange[]>();
   for (const id of controllers) {
-    // A controller that does not answer counts as different.
+    // A controller that does not answer gets an empty journal, which the check then reports as different.
     journals.set(id, await changesAfter(cluster, id, last).catch(() => []));
   }
   return journals;

@@ -1,6 +1,6 @@
 /**
- * A stretch of network between two nats-servers, which can be cut (connections end, new ones are refused) or stalled
- * (connections stay, and nothing passes until it is mended: what was sent meanwhile arrives late, in order).
+ * A TCP proxy for the route between two nats-servers. Cutting it closes its connections and refuses new ones. Stalling
+ * it keeps the connections open but forwards nothing; when the stall ends, the delayed data arrives in order.
  */
 import { createServer, connect as openSocket, type Socket } from 'node:net';
 
@@ -8,10 +8,10 @@ export type Direction = 'both' | 'there' | 'back';
 
 export interface RouteProxy {
   readonly port: number;
-  /** Connections that lead through it now. */
+  /** Number of connections that are currently open through the proxy. */
   readonly connections: number;
   cut(): void;
-  /** `there`: from the client to the target; `back`: the other way. */
+  /** Stalls traffic. `there` is the direction from the client to the target, and `back` is the opposite one. */
   stall(direction: Direction): void;
   mend(): void;
   close(): Promise<void>;
@@ -38,7 +38,7 @@ export async function startRouteProxy(targetPort: number): Promise<RouteProxy> {
         if (!isStalled(direction)) from.resume();
       });
     });
-    // A socket whose data nobody takes never says that it has ended: so a stall hides that, as a network does.
+    // A paused socket with unread data does not emit `end`, so a stall hides a close, as it would on a real network.
     from.on('end', () => to.end());
     from.on('error', () => to.destroy());
     from.on('close', () => to.destroy());

@@ -1,6 +1,7 @@
 /**
- * Watches the cluster from outside: clients write all the time, while its health is judged as by `quorate status`. The
- * figures are the longest times in which the status was wrong: "Healthy" without writes, and "no writes" with them.
+ * Observes the cluster from outside. Clients write continuously, while the cluster's health is evaluated as
+ * `quorate status` does it. The observer measures the longest periods in which the status was wrong: it reported
+ * "Healthy" although no write succeeded, or "no writes" although writes succeeded.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followCluster } from '../../../console/cli/commands/cluster/cluster-view.js';
@@ -10,9 +11,11 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 export interface Silence {
   /** Longest time without an acknowledged write. */
   readonly longestMs: number;
-  /** The longest part of such a time in which the status said "Healthy". */
+  /** Longest time without an acknowledged write during which the status reported "Healthy". */
   readonly unnoticedMs: number;
-  /** Longest time from one acknowledged write to a later one in which the status said all along that none are taken. */
+  /**
+   * Longest time between two acknowledged writes during which the status always reported that no writes are accepted.
+   */
   readonly falseAlarmMs: number;
   readonly acknowledged: number;
 }
@@ -28,7 +31,7 @@ export interface Observer {
 export interface Load {
   readonly writers: number;
   readonly bytes: number;
-  /** Pause of each writer between two writes; default none. */
+  /** Pause of each writer between two writes. By default, there is none. */
   readonly pauseMs?: number;
 }
 
@@ -51,7 +54,7 @@ export async function observe(
   let stopped = false;
   let lastAt = performance.now();
   let blindSince = lastAt;
-  /** The first acknowledgement since the status began to say that no writes are taken. */
+  /** Time of the first acknowledgement since the status began to report that no writes are accepted. */
   let contradictedAt: number | undefined;
   let found = { longestMs: 0, unnoticedMs: 0, falseAlarmMs: 0, acknowledged: 0 };
 

@@ -1,4 +1,7 @@
-/** The short run of hostile messages, and a flood. The long one: `npm run faults fuzz -- --messages 1000000`. */
+/**
+ * A short fuzz run with hostile messages, and floods of requests. For a long run, use
+ * `npm run faults fuzz -- --messages 1000000`.
+ */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
@@ -12,14 +15,16 @@ import { targetNames } from './targets.js';
 
 const messages = 1_500;
 const flood = 8_000;
-/** The limit for one sender, far below a controller's capacity, so that the test reaches it. */
+/** The rate limit for one sender. It is far below a controller's capacity, so that the test reaches it. */
 const requestsPerSecond = 300;
-/** The entities that each read of the flood scans, and the number of reads: together many seconds of work. */
+/**
+ * The number of entities that each read of the flood scans, and the number of reads. Together they take many seconds.
+ */
 const entities = 2_500;
 const readings = 8_000;
 const writesInFlood = 10;
 const given = process.env['FUZZ_SEED'];
-/** So that a machine that has other work too holds no election for that. */
+/** The cluster for all tests. Its election timeout is long, so that other load on the machine causes no election. */
 const running = startFuzzCluster([
   ...['--election-timeout', '2s', '--heartbeat-interval', '200ms'],
   ...['--requests-per-second', String(requestsPerSecond)],
@@ -51,7 +56,7 @@ test.serial(
   },
 );
 
-/** The subjects that the permissions let each participant subscribe to. test/system/security covers the registrar. */
+/** The subjects that the permissions let each role subscribe to, except the registrar (see test/system/security). */
 function listeningBy(controller: string): readonly string[] {
   const roles = [
     { role: 'controller', name: controller },
@@ -61,11 +66,11 @@ function listeningBy(controller: string): readonly string[] {
   const patterns = roles.flatMap((who) =>
     permissionsOf('test', who).subscribe.map((pattern) => pattern.split(' ')[0] ?? ''),
   );
-  // An operator listens there only while it asks who answers as a NATS service.
+  // Omit this inbox, because an operator subscribes to it only during NATS service discovery.
   return patterns.filter((pattern) => !pattern.includes('.inbox.operator.$SRV.'));
 }
 
-/** Whether who listens to `pattern` hears nothing but what `allowed` lets through. */
+/** Whether the subscription `pattern` falls under the permission `allowed`, judged by one sample subject. */
 function isWithin(pattern: string, allowed: string): boolean {
   return reaches(anySubjectOf(pattern), allowed);
 }
@@ -136,7 +141,7 @@ test.serial(
       });
       t.regex(overloaded, /"retryAfterMs":\d+/);
     }
-    // One more sentence of the same sender, which comes after all others, and may wait its turn.
+    // Send one more request as the same sender. It is queued behind the flood, so its answer marks the flood's end.
     const last = createApiClient({ connection: attacker, cluster: cluster.name, from: 'flood' });
     await last.request('model.create', { kind: 'service', name: 'after-the-flood' }, { timeoutMs: 120_000 });
     const seconds = (performance.now() - beganAt) / 1_000;
@@ -151,8 +156,8 @@ test.serial(
 );
 
 /**
- * Each request is short but costly (it scans thousands of entities), and has its own sender, so no rate limit applies. Only
- * the bound on a turn of the event loop keeps the leader in office.
+ * Each request is short but costly (it scans thousands of entities), and has its own sender, so no rate limit applies.
+ * Only the limit on the work per turn of the event loop prevents the leader from losing its leadership.
  */
 test.serial('a flood of readings that take seconds together: no election, and others are answered in it', async (t) => {
   t.timeout(300_000);

@@ -1,4 +1,4 @@
-/** Made-up figures show that the judge of `npm run faults fuzz` reports each kind of fault. */
+/** Tests with made-up figures that the checks of `npm run faults fuzz` report each kind of problem. */
 import test from 'ava';
 import { creepMaxBytes, growthMaxBytes, judgeLog, judgeMemory } from './judge.js';
 import { anySubjectOf, reaches } from './listeners.js';

@@ -1,23 +1,30 @@
 /** Limits on the memory and log of a process under hostile messages. Pure. */
 
-/** More than this above where it began is too much, at any moment: the heap may have 256, the rest is what was just read. */
+/**
+ * Limit on the growth of resident memory over its initial value, at any moment. The heap may use 256 MiB, and the rest
+ * allows for messages that were just read.
+ */
 export const growthMaxBytes = 400 * 1024 * 1024;
-/** Growth of the retained heap between the second fifth of a run and the last that counts as a leak. Caches are full by then. */
+/**
+ * The retained heap counts as leaking if it grows by more than this between the second fifth of a run and the last.
+ * Caches are full by the second fifth.
+ */
 export const creepMaxBytes = 16 * 1024 * 1024;
-/** With fewer samples, caches are still filling. */
+/** Minimum number of samples for the leak check. In a shorter run, caches are still filling. */
 const samplesMin = 400;
 
-/** The same line is written at most once a second: so often, and a few times more at the edges of seconds. */
+/** The same message is logged at most once a second. The check allows a few more for the boundaries between seconds. */
 const linesPerSecondOfKind = 1;
-/** All lines together. */
+/** Limit on log lines of all kinds together. */
 const linesPerSecondMax = 4;
 const linesMin = 20;
 const bytesPerSecondMax = 2 * 1024;
 const bytesMin = 64 * 1024;
 
 /**
- * @param resident bytes, evenly spaced over the run
- * @param retained bytes that the heap holds after a collection, likewise
+ * Checks a process's memory for excessive growth and for leaks. Returns one sentence for each problem.
+ * @param resident samples of the resident memory in bytes, evenly spaced over the run
+ * @param retained samples of the heap size after a garbage collection, at the same times
  */
 export function judgeMemory(name: string, resident: readonly number[], retained: readonly number[]): readonly string[] {
   const [before = 0] = resident;
@@ -31,14 +38,19 @@ export function judgeMemory(name: string, resident: readonly number[], retained:
   ];
 }
 
-/** How much more there was in the last fifth than in the second, by medians; 0 for runs that are too short to tell. */
+/**
+ * The median of the last fifth of the samples minus that of the second fifth. Returns 0 if there are too few samples.
+ */
 export function creepOf(samples: readonly number[]): number {
   if (samples.length < samplesMin) return 0;
   const fifth = Math.floor(samples.length / 5);
   return medianOf(samples.slice(-fifth)) - medianOf(samples.slice(fifth, 2 * fifth));
 }
 
-/** @param log lines that were written in `seconds`, JSON for controllers and routers. */
+/**
+ * Checks that a process did not log too much. Returns one sentence for each problem.
+ * @param log the lines that were written in `seconds`; controllers and routers write JSON
+ */
 export function judgeLog(name: string, log: string, seconds: number): readonly string[] {
   const lines = log.split('\n').filter((line) => line !== '');
   const kinds = new Map<string, number>();
@@ -61,7 +73,7 @@ export function judgeLog(name: string, log: string, seconds: number): readonly s
   ];
 }
 
-/** E.g. a warning of Node's that listeners leak, or a stack. */
+/** The kind of any line that is not JSON, such as a stack trace or Node's warning about leaking listeners. */
 const foreign = 'no line of the log';
 
 function kindOf(line: string): string {

@@ -1,13 +1,13 @@
 /**
- * A subscription as the nats-server lists it. Asking the server finds forgotten subscriptions, and counts only delivered
- * messages.
+ * A subscription as the nats-server lists it. Querying the server finds subscriptions that a fixed list could miss, and
+ * counts only the messages that were actually delivered.
  */
 
 export interface Listener {
-  /** By what name it is connected, e.g. `quorate test n1 lane control`. */
+  /** Name of the connection, for example `quorate test n1 control`. */
   readonly who: string;
   readonly pattern: string;
-  /** Messages that the server has handed to it. */
+  /** Number of messages that the server has delivered to this subscription. */
   readonly delivered: number;
 }
 
@@ -37,7 +37,7 @@ export function reaches(subject: string, pattern: string): boolean {
   return heard.slice(0, rest === -1 ? undefined : rest).every((token, place) => token === '*' || token === said[place]);
 }
 
-/** A subject that reaches `pattern`, where nothing is known of what is said there. */
+/** Returns an arbitrary subject that matches `pattern`, by filling in its wildcards. */
 export function anySubjectOf(pattern: string): string {
   return pattern
     .split('.')

@@ -31,7 +31,7 @@ const weights: Readonly<Record<PayloadKind, number>> = {
   'spoofed-sender': 100,
   'broken-text': 60,
   'max-payload': 1,
-  // Each is a connection of its own.
+  // Rarest of all, because each of these messages needs a new connection.
   'over-max-payload': 0.5,
 };
 const weightsSum = Object.values(weights).reduce((sum, each) => sum + each, 0);
@@ -79,7 +79,7 @@ export function randomBytes(random: Random, lengthMax: number): Uint8Array {
   return bytes;
 }
 
-/** Any value at all, `depth` levels at most. */
+/** A random value, nested at most `depth` levels deep. */
 export function randomValue(random: Random, depth = 3): unknown {
   switch (random.between(0, depth > 0 ? 7 : 4)) {
     case 0:
@@ -107,7 +107,7 @@ export function randomObject(random: Random, depth = 3): Record<string, unknown>
   return Object.fromEntries(entries) as Record<string, unknown>;
 }
 
-/** Text that JSON's reader has to climb down into, or MessagePack's. */
+/** A deeply nested JSON or MessagePack payload. */
 export function deep(random: Random): Uint8Array {
   const levels = random.pick([1_000, 20_000, 200_000]);
   if (random.chance(0.5)) return new Uint8Array(levels).fill(0x91);
@@ -132,7 +132,7 @@ export function huge(random: Random, honest: Record<string, unknown>): Uint8Arra
   return text.encode(JSON.stringify({ ...honest, [key]: big }));
 }
 
-/** One field is something else, is missing, or is one too many. */
+/** Returns a copy of a valid message in which one field is replaced, removed or added. */
 export function changed(random: Random, honest: Record<string, unknown>): Record<string, unknown> {
   const keys = Object.keys(honest);
   const key = keys.length === 0 ? 'v' : random.pick(keys);

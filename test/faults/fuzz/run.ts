@@ -1,10 +1,10 @@
 /**
- * Sends hostile messages on every subject to a real cluster with a router and watchers. Measures whether every process
- * lives, how much memory and log it uses, and whether writes go on.
+ * Sends hostile messages on every subject to a real cluster with a router and watchers. Checks that every process
+ * survives and that writes continue, and measures each process's memory use and log volume.
  *
  * Each subscription that the nats-server lists first gets one message of each kind; after that, targets are random. The
- * server has no permissions, so the sender may use every subject. It forges no valid Raft message of this cluster, because a
- * sender that can do so is a member.
+ * server has no permissions, so the sender may use every subject. It forges no valid Raft message of this cluster,
+ * because a sender that can do so is a member.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -35,9 +35,9 @@ export interface ProcessFigures {
   readonly name: string;
   readonly residentBeforeBytes: number;
   readonly residentMaxBytes: number;
-  /** Size of the heap after a collection; 0 before the first. */
+  /** Size of the heap after a garbage collection, or 0 before the first one. */
   readonly retainedBytes: number;
-  /** How much more the heap holds in the last fifth of the run than in the second; 0 for a short one. */
+  /** Growth of the heap between the second fifth of the run and the last. It is 0 for a short run. */
   readonly creepBytes: number;
   readonly logBytes: number;
 }
@@ -50,9 +50,9 @@ export interface FuzzReport {
   readonly writes: number;
   readonly longestWriteGapMs: number;
   readonly rejected: number;
-  /** Messages over `max_payload` at which the NATS server hung up. */
+  /** Number of messages over `max_payload` for which the NATS server closed the connection. */
   readonly refusedByServer: number;
-  /** Terms that began meanwhile. */
+  /** Number of terms that began during the run. */
   readonly elections: number;
   /** Each subscription of each process, at the start. */
   readonly listeners: readonly Listener[];
@@ -62,34 +62,34 @@ export interface FuzzReport {
   readonly problems: readonly string[];
 }
 
-/** A process ends if its heap exceeds this. */
+/** Heap limit of each process. A process that exceeds it crashes. */
 const heapMebibytesMax = 256;
 const retainedHeap = new URL('../../support/retained-heap.js', import.meta.url).href;
 const environment = (heapDirectory: string) => ({
   NODE_OPTIONS: `--max-old-space-size=${heapMebibytesMax} --expose-gc --import ${retainedHeap}`,
   QUORATE_TEST_HEAP: heapDirectory,
 });
-/** Sent before NATS is waited for. */
+/** Number of messages that are sent before waiting for the controllers to read them. */
 const batch = 250;
 const paceMaxMs = 30_000;
 const writerMain = fileURLToPath(new URL('./writer.js', import.meta.url));
 const writeGapMaxMs = 30_000;
-/** Bound on draws in search of a subject that has a subscriber. */
+/** Maximum number of random draws to find a target that matches a subscription. */
 const drawsMax = 5_000;
-/** One message of each kind, but for the one that the NATS server refuses. */
+/** Messages that each subscription must receive: one of each kind, except the oversized one that the server rejects. */
 const deliveredMin = payloadKinds.length - 1;
 const attemptsMax = 3;
 const screenWaitMs = 60_000;
-/** Connections of the fuzz itself. */
+/** Names of the test's own connections. */
 const ownNames = ['attacker', 'test-cluster', 'writer'];
 
 export interface FuzzCluster {
   readonly cluster: TestCluster;
-  /** Where each process says what its heap holds. */
+  /** Directory in which each process writes the size of its retained heap. */
   readonly heapDirectory: string;
 }
 
-/** Three controllers with little memory, and a router. */
+/** Starts three controllers with a small heap limit, and a router. */
 export async function startFuzzCluster(nodeArguments: readonly string[] = []): Promise<FuzzCluster> {
   const heapDirectory = temporaryDirectory('heap');
   const cluster = await startCluster({
@@ -102,7 +102,7 @@ export async function startFuzzCluster(nodeArguments: readonly string[] = []): P
   return { cluster, heapDirectory };
 }
 
-/** On a cluster of {@link startFuzzCluster}, which is left running. */
+/** Runs the fuzz test on a cluster from {@link startFuzzCluster}, and leaves the cluster running. */
 export async function runFuzz(
   { cluster, heapDirectory }: FuzzCluster,
   { messages, seed, say }: FuzzOptions,
@@ -159,12 +159,13 @@ export async function runFuzz(
     const target = targetFor(pattern, random, world);
     const real = (): Captured | undefined => {
       const found = recorder.of(pattern, random);
-      // A real message of Raft in the name of another member is one that only members can forge: see above.
+      // Replay a Raft message only on its original subject. Sending it under another member's name would be a forgery
+      // of the kind that the comment at the top of this file excludes.
       if (found !== undefined && isRaft(found.subject)) return found;
       const other = found ?? recorder.any(random);
       return other === undefined || isRaft(other.subject) ? undefined : { subject: target.subject, data: other.data };
     };
-    // An election or a reconnect replaces a subscription, and its count with it. Then the messages are sent again.
+    // An election or a reconnect replaces a subscription and resets its count. In that case, send the messages again.
     for (let attempt = 0; attempt < attemptsMax && (reached.get(pattern) ?? 0) < deliveredMin; attempt += 1) {
       if (attempt > 0) await cluster.settles();
       const before = deliveredTo(pattern, await listenersNow());
@@ -197,7 +198,7 @@ export async function runFuzz(
   const figures = processes.map(({ name, log }) => {
     const ofProcess = samples.get(name) ?? [];
     const held = retained.get(name) ?? [];
-    // The router logs each write on purpose.
+    // Ignore the lines about the writer's entities, because the router logs each write on purpose.
     const written = log()
       .slice(logsBefore.get(name))
       .split('\n')
@@ -246,7 +247,10 @@ function targetFor(pattern: string, random: Random, world: World): Target {
   return { subject: anySubjectOf(pattern), honest: { v: 1, ok: true, id: 'fuzz', result: {} } };
 }
 
-/** One member of a queue group gets each message, so all listeners are counted together. Undefined if nobody listens. */
+/**
+ * Messages delivered to all subscriptions with this pattern, or undefined if there are none. The counts are summed
+ * because only one member of a queue group receives each message.
+ */
 function deliveredTo(pattern: string, listeners: readonly Listener[]): number | undefined {
   const found = listeners.filter((each) => each.pattern === pattern);
   return found.length === 0 ? undefined : found.reduce((sum, { delivered }) => sum + delivered, 0);
@@ -302,7 +306,7 @@ async function startWatchers(cluster: TestCluster, env: ReturnType<typeof enviro
     name: command.name,
     pid: command.pid,
     ended: () => !command.isRunning(),
-    // Only stderr counts as log: no hostile message is worth an error.
+    // Only stderr counts as the log. A hostile message should not make a command print an error.
     log: () => command.stderr(),
   }));
   return {
@@ -320,7 +324,9 @@ async function startWatchers(cluster: TestCluster, env: ReturnType<typeof enviro
   };
 }
 
-/** Writes without end, as any client would, in a process of its own: the sender of the fuzz has no time for it. */
+/**
+ * Starts a client that writes continuously. It runs in a separate process, because this one is busy sending messages.
+ */
 async function startWriter(cluster: TestCluster) {
   const writer = await startProcess(process.execPath, [writerMain, cluster.natsUrl, cluster.name], { name: 'writer' });
   return {

@@ -1,4 +1,7 @@
-/** The hostile sender: draws what it says and where, keeps real messages to say them again, and speaks also without a client. */
+/**
+ * The hostile sender. It builds random messages, records real messages to replay them, and can also send over a raw
+ * socket, without a NATS client.
+ */
 import { connect } from 'node:net';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
 import { natsHeaders } from '../../../messaging/nats/connection.js';
@@ -18,7 +21,7 @@ import {
 } from './payloads.js';
 import type { Target, World } from './targets.js';
 
-/** Real messages that are kept, to be sent again: so many of each subject, and so many subjects. */
+/** Limits on the real messages that are kept for replay: messages per subject, subjects, and bytes per message. */
 const keptOfSubjectMax = 20;
 const keptSubjectsMax = 500;
 const keptBytesMax = 64 * 1024;
@@ -28,7 +31,7 @@ export interface Captured {
   readonly data: Uint8Array;
 }
 
-/** Keeps a sample of all that others say, of each subject the newest. */
+/** Records a sample of the cluster's real traffic: the newest messages of each subject. */
 export class Recorder {
   readonly #kept = new Map<string, Captured[]>();
 
@@ -38,7 +41,7 @@ export class Recorder {
     });
   }
 
-  /** Something real, from anywhere. */
+  /** A random recorded message from any subject. */
   any(random: Random): Captured | undefined {
     const subjects = [...this.#kept.values()];
     return subjects.length === 0 ? undefined : random.pick(random.pick(subjects));
@@ -51,7 +54,8 @@ export class Recorder {
   }
 
   #take({ subject, data, headers }: Msg): void {
-    // Answers, sent again, would be false answers to others: in open networks nothing keeps that from happening.
+    // Skip replies. A replayed reply would be a false answer to another client, and nothing can prevent that on a NATS
+    // network without permissions.
     const isAnswer = subject.includes('.inbox.');
     if (isAnswer || headers?.get(mark) === '1' || data.length > keptBytesMax) return;
     const ofSubject = this.#kept.get(subject) ?? [];
@@ -64,7 +68,7 @@ export class Recorder {
   }
 }
 
-/** By this header the fuzz knows its own messages; nobody else looks at it. */
+/** The header that marks the fuzzer's own messages, so that they are not recorded. Quorate ignores it. */
 const mark = 'fuzz';
 const marked = natsHeaders();
 marked.set(mark, '1');
@@ -113,7 +117,7 @@ export function messageOf(
         ? { subject: real.subject, data: real.data.subarray(0, real.data.length - 1) }
         : { subject: real.subject, data: broken(random, real.data) };
     case 'max-payload':
-      // Less what the header takes.
+      // Leave room for the header.
       return { subject, data: new Uint8Array(payloadBytesMax - 64).fill(random.pick([0x20, 0x5b, 0x91, 0xff])) };
     case 'over-max-payload':
       return { subject, data: new Uint8Array(payloadBytesMax + 1).fill(0x20) };
@@ -127,7 +131,10 @@ export function isRaft(subject: string): boolean {
 /** Time limit for the server's refusal; without one by then, the message counts as accepted. */
 const refusalMaxMs = 30_000;
 
-/** Says it without a client, which would refuse: the server has to. Returns what the server answered to the announcement. */
+/**
+ * Announces an oversized message over a raw socket, and returns the server's answer. A NATS client would reject the
+ * message itself, but this tests that the server does.
+ */
 export async function sayRaw(natsUrl: string, { subject, data }: Captured): Promise<string> {
   const { hostname, port } = new URL(natsUrl);
   const socket = connect(Number(port), hostname);
@@ -137,7 +144,7 @@ export async function sayRaw(natsUrl: string, { subject, data }: Captured): Prom
       answer += text;
       if (answer.includes('-ERR')) resolve();
     });
-    // The server hangs up where it does not want what is announced: the rest need not be sent.
+    // The server closes the connection if it rejects the announced size, so the whole payload need not be sent.
     socket.on('error', () => resolve()).on('close', () => resolve());
     socket.setTimeout(refusalMaxMs, resolve);
     socket.write(`CONNECT {"verbose":false}\r\nPUB ${subject} ${data.length}\r\n`);

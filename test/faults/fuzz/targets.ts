@@ -1,4 +1,4 @@
-/** Every subscribed subject with a valid message for it, named as in the table of subjects. */
+/** The targets of the fuzzer: each subscribed subject with a valid message for it. The keys are those of `Subjects`. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { apiVerbs } from '../../../messaging/schemas/api.js';
 import { lanes, routerVerbs, type Subjects } from '../../../messaging/subjects.js';
@@ -7,7 +7,7 @@ import type { Random } from '../../support/random.js';
 
 export interface Target {
   readonly subject: string;
-  /** A valid message that does no harm if it is believed. */
+  /** A valid message that does no harm if its receiver accepts it. */
   readonly honest: Record<string, unknown>;
 }
 
@@ -41,10 +41,10 @@ const events = [
   'no.such.event',
 ];
 const strangers = ['stranger', 'edge-9', 'x'.repeat(64)];
-/** The fuzz uses a foreign timeline, so its claims about the model must be dropped. */
+/** A position on a foreign timeline, so that receivers must drop whatever the fuzzer claims about the model. */
 const position = { timeline: { id: 'fuzz', epoch: 1 }, indexType: 'raft', index: 1 };
 
-/** No verb takes these parameters, because a request that is carried out is not hostile. */
+/** A request whose parameters no verb accepts. A request that succeeded would not be a hostile message. */
 const refusedRequest = { v: 1, requestId: 'fuzz-request', params: [1] };
 
 const someone = (random: Random, { controllers }: World): string => random.pick([...controllers, ...strangers]);

@@ -1,4 +1,4 @@
-/** A client of its own process, which writes without end until its input closes; then it says how it went. */
+/** A client process that writes continuously until it receives SIGTERM, and then prints its statistics as JSON. */
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 

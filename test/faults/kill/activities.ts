@@ -11,28 +11,28 @@ import type { Random } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { fileAt, stage } from '../../system/restore/support.js';
 
-/** How often each is drawn beside the others. */
+/** The weight of each activity in the random choice. */
 export const activityWeights = {
   writes: 2,
   transfer: 2,
   snapshot: 3,
-  /** One was away for so long that it needs a snapshot, and is fetching or installing it. */
+  /** A follower was down for so long that it needs a snapshot, and is fetching or installing it. */
   'catch-up': 4,
   join: 3,
   remove: 3,
   replace: 3,
   'demote and promote': 2,
-  /** The model of a little earlier comes back. */
+  /** A snapshot that was taken a few writes earlier is restored. */
   restore: 6,
 } as const;
 export type Activity = keyof typeof activityWeights;
 
 export interface Doing {
   readonly cluster: TestCluster;
-  /** Controllers that were started and not stopped for good. */
+  /** Controllers that were started and have not been stopped permanently. */
   readonly controllers: Set<string>;
   readonly random: Random;
-  /** A new controller, blank, under an id that was never used. */
+  /** Starts a blank controller under an id that was never used, and returns the id. */
   readonly startBlank: () => Promise<string>;
   readonly say: (line: string) => void;
 }
@@ -42,26 +42,28 @@ export interface Begun {
   readonly restoring?: Restoring;
 }
 
-/** A restore that was asked for. Whether it has begun, only the record of its operation tells. */
+/** A restore that was requested. Only the record of its operation shows whether it has begun. */
 export interface Restoring {
   readonly operation: string;
-  /** The file, outside of all data directories. */
+  /** Path of the snapshot file, which is outside all data directories. */
   readonly path: string;
-  /** On the clock of the clients. */
+  /** Time of the request, on the clients' clock. */
   readonly calledAt: number;
 }
 
 const votersMin = 3;
 const votersMax = 4;
-/** More than the log keeps (see `compaction` in rounds.ts). */
+/** Number of writes while a follower is down. It is more than the log keeps (see `compaction` in rounds.ts). */
 const awayWrites = 60;
-/** A restore takes back at least this many writes. */
+/** A restore reverts at least this many writes. */
 const takenBackWrites = 10;
 const patienceMs = 20_000;
-/** The controller that was asked may be dead and never answer. */
+/** Timeout of a snapshot request. It is short, because the controller may be killed and never answer. */
 const snapshotPatienceMs = 6_000;
 const askAgainMs = 200;
-/** A restore compares models at its end, which takes a busy machine many attempts. */
+/**
+ * Time limit for an operation. A restore ends by comparing the models, which can take many attempts on a busy machine.
+ */
 const endMaxMs = 240_000;
 
 export function drawActivity(random: Random, voters: number): Activity {
@@ -73,7 +75,10 @@ export function drawActivity(random: Random, voters: number): Activity {
   return random.pick(possible.flatMap((activity) => Array.from({ length: activityWeights[activity] }, () => activity)));
 }
 
-/** Resolves when the activity is under way; it continues, and never rejects. `written` waits for a number of writes. */
+/**
+ * Starts an activity, and resolves once it is under way. It continues in the background, and its `ended` never rejects.
+ * `written` waits for a number of writes.
+ */
 export async function begin(
   activity: Activity,
   doing: Doing,

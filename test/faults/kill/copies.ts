@@ -1,6 +1,7 @@
 /**
- * A whole cluster comes back from older copies while its routers run on. It must begin a new timeline and raise its alarm, and the
- * routers must hold its model again, without the changes that it has lost.
+ * Restarts a whole cluster from older copies of its data directories while its routers keep running. The cluster must
+ * begin a new timeline and raise the alarm `history-lost`. The routers must then hold its model again, without the
+ * changes that the cluster has lost.
  */
 import { cpSync, rmSync } from 'node:fs';
 import { comparable, type Position } from '../../../messaging/position.js';
@@ -13,7 +14,10 @@ import { eventually } from '../../support/wait.js';
 const ids = ['n1', 'n2', 'n3'];
 const timeoutMs = 60_000;
 
-/** Returns the time from the start on the copies until the router held the model. @throws if anything is wrong */
+/**
+ * Runs the scenario once, and returns the time from the restart until the router held the cluster's model.
+ * @throws if a check fails
+ */
 export async function setClusterBack(random: Random): Promise<number> {
   const cluster = await startCluster();
   const dataDirectory = temporaryDirectory('router');
@@ -34,7 +38,7 @@ export async function setClusterBack(random: Random): Promise<number> {
     }
     const startedAt = performance.now();
     for (const id of random.shuffle(ids)) await cluster.restart(id);
-    // These writes may use the indexes of the lost ones again before the router is heard.
+    // These writes may reuse the indexes of the lost ones before the cluster receives the router's position.
     await create(cluster, 'new', random.between(1, 12));
     await holdsModel(cluster, router);
     const tookMs = performance.now() - startedAt;

@@ -10,23 +10,26 @@ import { judge } from '../chaos/judge.js';
 import type { Restoring } from './activities.js';
 import { contentsOf, judgeRestored } from './restored.js';
 
-/** Generous, for a machine that does other things too. */
+/** Time limit for the members to converge. It is generous because the machine may be busy. */
 export const agreeTimeoutMs = 60_000;
-/** On a machine so busy that leaders change by themselves, it takes many attempts until all stand at one index. */
+/**
+ * Time limit for comparing the models. If the machine is so busy that it causes elections, many attempts are needed
+ * until all members are at the same index.
+ */
 const compareTimeoutMs = 300_000;
 const pageSize = 1_000;
 
 export interface Surroundings {
   readonly cluster: TestCluster;
-  /** Members that run. */
+  /** Ids of the running members. */
   readonly controllers: Iterable<string>;
-  /** Everybody who ever was. */
+  /** Ids of all controllers that were ever started. */
   readonly everybody: Iterable<string>;
 }
 
 export interface RoundEvidence extends Surroundings {
   readonly history: History;
-  /** The last change of the round before; null where its timeline has had none. */
+  /** Position of the last change of the previous round. Null if its timeline has had no change. */
   readonly last: Position | null;
   readonly epochBefore: number;
   readonly restoring: Restoring | undefined;
@@ -38,7 +41,7 @@ export interface Judgement {
   readonly isRestored: boolean;
 }
 
-/** When writes have ended and all members agree. */
+/** Checks a round. Call this when the writes have stopped and all members agree. */
 export async function judgeRound(evidence: RoundEvidence): Promise<Judgement> {
   const { cluster, history, last, epochBefore, restoring } = evidence;
   const endedAt = performance.now();
@@ -60,7 +63,7 @@ export async function judgeRound(evidence: RoundEvidence): Promise<Judgement> {
   return { problems, last: now, isRestored };
 }
 
-/** A timeline begins where its restore says that it is done, and nowhere else. */
+/** Checks that a new timeline has begun if and only if a restore was recorded as done. */
 async function wrongOutcome(
   { cluster, restoring, epochBefore }: RoundEvidence,
   epoch: number,
@@ -108,7 +111,10 @@ async function changesSince(cluster: TestCluster, id: string, last: Position | n
   return changes;
 }
 
-/** A member that is busy when it is asked where it stands is left out of a comparison, and asked again. */
+/**
+ * Compares the members' models, and returns the problems found. A member that is too busy to report its position is
+ * left out of a comparison, so the comparison is repeated until it includes all members.
+ */
 export async function differences({ cluster, controllers }: Surroundings): Promise<readonly string[]> {
   const nodes = [...controllers];
   for (const deadline = performance.now() + compareTimeoutMs; ; ) {

@@ -1,10 +1,10 @@
-/** A short run of random kills. `npm run faults kill` makes the long one. */
+/** A short run of random kills. For a long run, use `npm run faults kill`. */
 import test from 'ava';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';
 
 const rounds = 12;
-/** The last round is one of those that compare the models. */
+/** Compare the models in every third round. This divides `rounds`, so that the last round compares them. */
 const hashEvery = 3;
 const given = process.env['QUORATE_KILL_SEED'];
 

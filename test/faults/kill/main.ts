@@ -1,7 +1,7 @@
 /**
- * `npm run faults kill -- --rounds N --seed S`: runs kill rounds until all are done or one fails. The seed repeats the random
- * choices, but not the timing. `--jobs` runs several clusters side by side. `--report` appends each round's result to a
- * file, and sums up the whole file at the end.
+ * `npm run faults kill -- --rounds N --seed S`: runs kill rounds until all are done or one fails. The seed determines
+ * the random choices, but not the timing. `--jobs` runs several clusters in parallel. `--report` appends each round's
+ * result to a file, and summarises the whole file at the end.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -80,7 +80,7 @@ const values = readOptions(
 /** Time limit for a run: one day. */
 const longestMs = 86_400_000;
 const showEveryMs = 500;
-/** Says that this is a piece of another run: in its mount namespace, or one of its jobs. */
+/** Environment variable that marks a child process of another run, started as a job or for a mount namespace. */
 const pieceVariable = 'QUORATE_KILL_PIECE';
 
 const seed = values.seed === undefined ? Date.now() % 1_000_000_000 : Number(values.seed);
@@ -90,7 +90,7 @@ const isPiece = process.env[pieceVariable] !== undefined;
 const report = path.resolve(values.report ?? path.join(temporaryDirectory('report'), 'rounds.jsonl'));
 const pieceOptions = ['--report', report, ...(values.quiet ? ['--quiet'] : []), ...(values.pasts ? ['--pasts'] : [])];
 
-/** In this process. */
+/** Runs the rounds in this process. Returns whether all of them passed. */
 async function runRounds(): Promise<boolean> {
   const say = values.quiet ? () => undefined : (line: string) => console.log(line);
   say(`seed ${seed}, ${rounds} rounds`);
@@ -112,7 +112,9 @@ async function runRounds(): Promise<boolean> {
   }
 }
 
-/** The same again, as a process of its own whose words are shown. */
+/**
+ * Runs this script as a child process, and prints its output with `label` as a prefix. Returns whether it succeeded.
+ */
 async function runPiece(label: string, given: readonly string[], own: readonly string[] = []): Promise<boolean> {
   const [command = process.execPath, ...args] = [...own, process.execPath, fileURLToPath(import.meta.url), ...given];
   const piece = await startProcess(command, args, { env: { [pieceVariable]: '1' } });
@@ -139,7 +141,7 @@ async function runJobs(): Promise<boolean> {
   return (await Promise.all(pieces)).every(Boolean);
 }
 
-/** Small disks need a mount namespace. */
+/** Runs a child process, in its own mount namespace if small disks are used, because they need one. */
 function inOwnMounts(label: string, given: readonly string[]): Promise<boolean> {
   if (!values['small-disks']) return runPiece(label, given);
   const own = ownMounts();
@@ -153,7 +155,7 @@ function reports(): readonly RoundReport[] {
   return lines.map((line) => roundReportSchema.parse(JSON.parse(line)));
 }
 
-/** With several jobs, so many clusters begin side by side. */
+/** Runs the rounds of `--starts`, with up to `jobs` clusters starting in parallel. */
 async function runStarts(starts: number): Promise<boolean> {
   const [nats, random] = [await startNatsServer(), seededRandom(seed)];
   console.log(`seed ${seed}, ${starts} clusters begun by three controllers at once`);

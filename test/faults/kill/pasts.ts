@@ -1,6 +1,7 @@
 /**
- * Directories that go back in time: each is copied whenever its process has been killed, and such a copy may take its place later.
- * With another member away at the same moment only the directory itself can tell that it is one.
+ * Simulates data directories that go back in time. A directory is copied whenever its process has been killed, and the
+ * copy may later replace it. If another member is down at the same time, only the directory itself can reveal that it
+ * is a copy.
  */
 import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -22,7 +23,10 @@ export class LostPasts {
 
   constructor(private readonly cluster: TestCluster) {}
 
-  /** Sets back or empties a stopped member's disk. Undefined if no copy exists yet; one is then made for the next time. */
+  /**
+   * Replaces a stopped member's directory with an older copy, or deletes it. Returns undefined if no copy exists yet;
+   * one is then made for the next time.
+   */
   async lose(id: string, random: Random): Promise<LostPast | undefined> {
     const { dataDirectory } = this.cluster.node(id);
     const copy = this.#copies.get(id);

@@ -6,7 +6,7 @@ export type Whom = (typeof whom)[number];
 
 export const roundReportSchema = z.object({
   seed: z.number(),
-  /** In the run with that seed, from 1 on. */
+  /** Number of the round within the run with that seed, starting at 1. */
   round: z.number(),
   smallDisks: z.boolean(),
   problems: z.array(z.string()).readonly(),
@@ -15,23 +15,26 @@ export const roundReportSchema = z.object({
   phase: z.string(),
   killed: z.array(z.string()).readonly(),
   whom: z.enum(whom),
-  /** Whether a restore took place, of those that were in flight. */
+  /** Whether a restore that was in flight took effect. */
   restored: z.boolean(),
-  /** The victim's disk: kept, set back or emptied, possibly while another member was away. */
+  /**
+   * What happened to the victim's directory: kept, replaced by an older copy (possibly while another member was down),
+   * or emptied.
+   */
   past: z.enum(['kept', 'older copy', 'older copy, another away', 'emptied']).default('kept'),
-  /** From its start until it was a full voter again. */
+  /** Time from the victim's restart until it was a full voter again. */
   wholeAfterMs: z.number().default(0),
   acknowledgedWrites: z.number(),
   longestGapMs: z.number(),
   snapshotsInstalled: z.number(),
   compactions: z.number(),
-  /** Disks that were full when it happened. */
+  /** Number of disks that were full at the time of the kill. */
   full: z.number(),
   durationMs: z.number(),
 });
 export type RoundReport = Readonly<z.infer<typeof roundReportSchema>>;
 
-/** In the order of the runs that are added up. */
+/** Summarises the rounds of one or more runs. */
 export function describeRounds(reports: readonly RoundReport[]): readonly string[] {
   const sum = (of: (report: RoundReport) => number): number => reports.reduce((total, each) => total + of(each), 0);
   const counted = (of: (report: RoundReport) => string, amount: (report: RoundReport) => number): string =>
@@ -64,7 +67,7 @@ export function describeRounds(reports: readonly RoundReport[]): readonly string
   ];
 }
 
-/** Names the activity and the victims. */
+/** Formats one round as a line that names the activity and the victims. */
 export function describeRound(report: RoundReport): string {
   const { round, phase, killed, full, restored, durationMs, past, wholeAfterMs } = report;
   const more = [

@@ -1,4 +1,7 @@
-/** A judge that finds nothing wrong is worth something only if it finds what is wrong. */
+/**
+ * Tests that the checker of rounds with a restore detects each kind of violation, so that a passing round is
+ * meaningful.
+ */
 import test from 'ava';
 import type { Entity, ModelChange, Position } from '../../../messaging/index.js';
 import type { Acknowledged } from '../chaos/clients.js';
@@ -28,7 +31,7 @@ const change = (position: Position, previousIndex: number, type: ModelChange['ty
 });
 
 type Write = Extract<EntityOperation['input'], { readonly type: 'create' | 'update' }>;
-/** From `calledAt` on; answered one later with this version, or never. */
+/** A write that starts at `calledAt`. It is answered one time unit later with `version`, or never if that is absent. */
 const call = (key: string, input: Write, calledAt: number, version?: number): EntityOperation => ({
   key,
   client: 'c1',
@@ -40,7 +43,10 @@ const call = (key: string, input: Write, calledAt: number, version?: number): En
 const create = (value: number): Write => ({ type: 'create', value });
 const update = (value: number): Write => ({ type: 'update', version: null, value });
 
-/** k = 1; the file; k = 2 and l = 3, which it takes back; the restore, from 10 to 20; k = 4. */
+/**
+ * The history: k = 1 is written, and the snapshot is taken. Then k = 2 and l = 3 are written. The restore runs from
+ * time 10 to 20, and reverts those two writes. Finally, k = 4 is written.
+ */
 const first = change(at(1, 3), 0, 'created', entity('k', 1, 1));
 const second = change(at(1, 5), 3, 'updated', entity('k', 2, 2));
 const third = change(at(1, 6), 5, 'created', entity('l', 1, 3));

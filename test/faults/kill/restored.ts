@@ -1,7 +1,7 @@
 /**
- * Judges a round with a restore. A restore takes back only the writes between its file's position and the switch. Writes
- * acknowledged before the switch are in the backup, later ones are in the new journal, and the model equals the file plus
- * that journal.
+ * Checks a round that contains a restore. A restore reverts only the writes between its file's position and the switch.
+ * Writes acknowledged before the switch must be in the backup, later ones must be in the new journal, and the model
+ * must equal the file plus that journal.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entity, ModelChange, Position } from '../../../messaging/index.js';
@@ -11,7 +11,7 @@ import { type Acknowledged, entityKind, type History } from '../chaos/clients.js
 import { judgeJournals, judgeOrder, judgeRefusals, lineOf, valuesNotRefused, writtenBy } from '../chaos/judge.js';
 import type { EntityOperation } from '../simulator/entity-history.js';
 
-/** A file that a controller wrote. */
+/** The contents of a snapshot file that a controller wrote. */
 export interface FileContents {
   readonly position: Position;
   readonly entities: readonly Entity[];
@@ -22,21 +22,21 @@ export interface FileContents {
 export interface RestoredEvidence {
   readonly history: History;
   readonly file: FileContents;
-  /** Changes of the time before, as each backup that the operation made holds them, and the index before them. */
+  /** The changes after `beforeIndex` and before the restore, from each backup that the operation made. */
   readonly backups: ReadonlyMap<string, readonly ModelChange[]>;
   readonly beforeIndex: number;
-  /** Changes since the switch, as each member holds them. */
+  /** The changes since the switch, from each member's journal. */
   readonly journals: ReadonlyMap<string, readonly ModelChange[]>;
   /** Epoch of the new timeline. */
   readonly epoch: number;
-  /** As the members hold them when all is over. */
+  /** The entities of the model at the end of the round. */
   readonly entities: readonly Entity[];
-  /** When it was asked for, and when it was over, on the clock of the clients. */
+  /** When the restore was requested, on the clients' clock. By `returnedAt`, it had ended. */
   readonly calledAt: number;
   readonly returnedAt: number;
 }
 
-/** More than a run writes, and than a journal keeps. */
+/** Limit for reading rows. It is more than a run writes, and more than a journal keeps. */
 const rowsMax = 1_000_000;
 
 export function contentsOf(path: string): FileContents {
@@ -57,7 +57,7 @@ export function contentsOf(path: string): FileContents {
   }
 }
 
-/** One sentence for each thing that is wrong. */
+/** Runs all checks, and returns one sentence for each violation. */
 export function judgeRestored(evidence: RestoredEvidence): readonly string[] {
   const { history, file, backups, beforeIndex, journals, epoch } = evidence;
   const { operations, acknowledged } = history;
@@ -85,13 +85,16 @@ export function judgeRestored(evidence: RestoredEvidence): readonly string[] {
   ];
 }
 
-/** A deletion is acknowledged with the value that it took away, which is another one's. */
+/**
+ * Removes the values that the acknowledged writes wrote. Deletes are ignored, because a delete is acknowledged with the
+ * deleted value, which another request wrote.
+ */
 function without(values: ReadonlySet<number>, acknowledged: readonly Acknowledged[]): ReadonlySet<number> {
   const written = new Set(acknowledged.filter(({ type }) => type !== 'deleted').map(({ value }) => value));
   return new Set([...values].filter((value) => !written.has(value)));
 }
 
-/** The file holds what there was up to its position, all of it. */
+/** Checks that the file's journal contains exactly the backup's changes up to the file's position. */
 function notItsBeginning(file: FileContents, old: readonly ModelChange[]): readonly string[] {
   const expected = old.filter(({ position }) => position.index <= file.position.index).map(lineOf);
   const first = old[0]?.position.index ?? 0;
@@ -103,7 +106,7 @@ function notItsBeginning(file: FileContents, old: readonly ModelChange[]): reado
       ];
 }
 
-/** The model is what the file holds and the changes since, and nothing else. */
+/** Checks that the model equals the file's entities with the later changes applied. */
 function notTheFile({ file, journals, entities }: RestoredEvidence): readonly string[] {
   const expected = new Map(file.entities.map((entity) => [entity.id, entity] as const));
   for (const { type, entity } of [...journals.values()][0] ?? []) {
@@ -122,8 +125,8 @@ const inWords = (entity: Entity | undefined): string =>
   entity === undefined ? 'not there' : `version ${entity.version} = ${entity.tags['value']}`;
 
 /**
- * The request ids of the time before are forgotten with it. So a request that took effect before the restore, and whose
- * answer got lost, takes effect once more when it is sent again after it.
+ * Whether a request may have taken effect twice. A restore discards the earlier request ids, so a request that took
+ * effect before the restore, and whose answer was lost, takes effect again when it is retried afterwards.
  */
 function mayBeRepeated(
   operation: EntityOperation,
@@ -142,7 +145,7 @@ function mayBeRepeated(
   );
 }
 
-/** The effects that such requests had before the restore, as operations that nobody was answered. */
+/** The effects that repeated requests had before the restore, as additional operations without an answer. */
 function repeats(evidence: RestoredEvidence, old: readonly ModelChange[]): readonly EntityOperation[] {
   const written = new Set(old.filter(({ type }) => type !== 'deleted').map(writtenBy));
   const deleted = new Set(old.filter(({ type }) => type === 'deleted').map(({ entity }) => entity.id));

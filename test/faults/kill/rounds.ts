@@ -1,8 +1,10 @@
 /**
- * The kill run: real processes, killed with SIGKILL at random moments, one, several or all, with writes from several clients
- * and something else in flight. After each round: everything that was acknowledged is on every member, once, in one chain of
- * positions (but for what a restore took back: see `restored.ts`); the models are equal by their hashes; and the doctor finds
- * nothing in the directory of any that was killed.
+ * The kill run. In each round, one, several or all controller processes are killed with SIGKILL at a random moment,
+ * while several clients write and another activity is in progress. After each round, the run checks that:
+ * - every acknowledged write is on every member exactly once, in a journal without gaps (except for the writes that a
+ *   restore reverted: see `restored.ts`)
+ * - the models have equal hashes
+ * - the doctor finds no failure in the directory of any killed controller
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -26,11 +28,11 @@ export interface KillRun {
 
 export interface KillOptions {
   readonly seed: number;
-  /** Each data directory on a small file system that fills up now and then; only in a mount namespace of our own. */
+  /** Puts each data directory on a small file system that is sometimes filled. Requires a private mount namespace. */
   readonly smallDisks?: boolean;
-  /** One is killed at a time, and comes back from an older copy of its directory, or with nothing. */
+  /** Kills one member at a time, and restarts it on an older copy of its directory or on an empty one. */
   readonly pasts?: boolean;
-  /** Rounds between comparisons of the models; a difference stays until then. Default: 1. */
+  /** Number of rounds between comparisons of the models. A difference persists, so it is still found. Default: 1. */
   readonly hashEvery?: number;
   readonly say?: (line: string) => void;
 }
@@ -38,22 +40,24 @@ export interface KillOptions {
 const whomWeights: Readonly<Record<Whom, number>> = { leader: 7, one: 6, several: 4, all: 3 };
 
 const clientCount = 4;
-/** Often, so that there is always a compaction near, and who was away needs a snapshot. */
+/** Compact the log often, so that kills coincide with compactions, and a member that was down needs a snapshot. */
 const compaction = ['--compact-every', '30', '--compact-keep', '10'];
 const joinBytes = 300 << 20;
 const smallBytes = 40 << 20;
 const fullShare = 0.5;
 const killAfterMsMax = 500;
-/** Time for writes to be refused, and for leadership to move. */
+/**
+ * Maximum delay of the kill when disks are full. It leaves time for writes to be refused and for leadership to move.
+ */
 const killFullAfterMsMax = 2_000;
-/** After a step of a restore has begun: most of them take no longer. */
+/** Maximum delay of the kill after the chosen step of a restore has begun. Most steps take no longer than this. */
 const killAfterStepMsMax = 50;
-/** A restore that does not come to the step that was drawn (a disk is full) is killed where it is. */
+/** If a restore does not reach the chosen step within this time, for example because a disk is full, kill it anyway. */
 const stepTimeoutMs = 3_000;
 const downMsMax = 300;
 const writesBefore = 10;
 const writesAfter = 10;
-/** Generous, for a machine that does other things too. */
+/** Time limit for writes to be acknowledged. It is generous because the machine may be busy. */
 const progressTimeoutMs = 60_000;
 
 export async function startKillRun(options: KillOptions): Promise<KillRun> {
@@ -191,7 +195,9 @@ class Run {
     return { cluster, controllers: this.#controllers, random, startBlank, say: this.#say };
   }
 
-  /** Some, or all, or none; a join in flight meets them too. */
+  /**
+   * Fills a random subset of the disks, possibly none or all, including a joining candidate's. Returns their number.
+   */
   #fillDisks(random: Random): number {
     if (this.disks.size === 0 || !random.chance(fullShare)) return 0;
     const present = [...this.#controllers].flatMap((id) => this.disks.get(id) ?? []);
@@ -203,7 +209,10 @@ class Run {
     return filled.length;
   }
 
-  /** A restore has short steps and long ones: without a draw among them the short ones would hardly ever be met. */
+  /**
+   * Waits for a random moment for the kill. For a restore, it first waits for a randomly chosen step, because a random
+   * delay alone would hardly ever hit the short steps.
+   */
   async #untilMoment(activity: Activity, random: Random, full: number): Promise<void> {
     if (activity !== 'restore') return sleep(random.between(0, full === 0 ? killAfterMsMax : killFullAfterMsMax));
     const place = random.next();
@@ -236,7 +245,7 @@ class Run {
       several: others.slice(0, 2),
       all: others,
     }[whom];
-    // All signals first: then they die at one moment.
+    // Send all signals before waiting, so that the processes die at the same moment.
     for (const id of chosen) this.cluster.node(id).process?.signal('SIGKILL');
     await Promise.all(chosen.map((id) => this.cluster.kill(id)));
     return chosen;

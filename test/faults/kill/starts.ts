@@ -1,7 +1,8 @@
 /**
- * All controllers of a cluster started at once, by one command: each round begins on empty directories, under a cluster name
- * of its own, with starts that lie up to a second apart in any order. It must come to exactly one cluster that takes writes.
- * With `--bootstrap`, the others must be refused, and the command that this refusal names must make them members.
+ * Starts all controllers of a cluster at once, with the same command. Each round uses empty directories and a new
+ * cluster name, and starts the controllers in random order, up to a second apart. The result must be exactly one
+ * cluster that accepts writes. With `--bootstrap`, all controllers but one must be refused, and the command that the
+ * refusal names must make them members.
  */
 import { createApiClient } from '../../../messaging/api-client.js';
 import type { NodeStatus } from '../../../messaging/index.js';
@@ -14,9 +15,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 export interface StartsRound {
-  /** Cluster ids of all controllers that are members of one. */
+  /** The distinct cluster ids that the controllers report. */
   readonly clusters: readonly string[];
-  /** From the last start until all were voters of one cluster and a write was answered. */
+  /** Time from the last start until all controllers were voters of one cluster and a write was acknowledged. */
   readonly tookMs: number;
   readonly problems: readonly string[];
 }
@@ -26,11 +27,11 @@ export interface StartsOptions {
   readonly name: string;
   readonly random: Random;
   readonly controllers?: number;
-  /** One of them is killed and started again while the cluster begins. */
+  /** Whether to kill and restart one controller while the cluster forms. */
   readonly killOne?: boolean;
-  /** One of them hangs for a while, as on a busy machine. */
+  /** Whether to pause one controller for a while, as a busy machine might. */
   readonly hangOne?: boolean;
-  /** Each is started with `--bootstrap`, so only one may begin. */
+  /** Whether to start each controller with `--bootstrap`, in which case only one may found a cluster. */
   readonly alone?: boolean;
 }
 
@@ -67,7 +68,8 @@ export async function startTogether(options: StartsOptions): Promise<StartsRound
         for (const id of await refusedAmong(processes, heard)) {
           await start(id, []);
           const join = ['members', 'join', id, '--cluster', name, '--nats', nats.url, '--yes'];
-          // The command is refused until the controller is up, and while the machine is too busy for a voter.
+          // Retry, because the join is refused until the controller is up, and while the machine is too busy for its
+          // checks.
           await eventually(async () => (await callQuorate(join, { timeoutMs: beginsWithinMs })).code === 0, {
             what: `${id} to be joined`,
             timeoutMs: beginsWithinMs,
@@ -110,7 +112,10 @@ async function disturb(
   }
 }
 
-/** Waits until each has begun a cluster or was refused, with the command that helps. */
+/**
+ * Waits until each controller has either founded a cluster or exited with the advice to join it. Returns the ids of
+ * those that exited.
+ */
 async function refusedAmong(
   processes: ReadonlyMap<string, RunningProcess>,
   heard: ReadonlyMap<string, NodeStatus>,

@@ -1,14 +1,18 @@
 /**
- * The kill points: every step and every verification of every workflow, with each victim. Made from the workflows' own data,
- * so that a new step is killed at by itself, and a new workflow does not compile without a scenario.
+ * The kill points: every step and every verification of every workflow, combined with each victim. They are derived
+ * from the workflow definitions, so a new step is covered automatically, and a new workflow does not compile without a
+ * scenario.
  */
 import type { KeyParameters, WorkflowName } from '../../../messaging/index.js';
 import { recoverSteps } from '../../../node/storage/index.js';
 import { workflows } from '../../../node/workflows/index.js';
 
 /**
- * `leader`: the controller that runs the operation. `target`: the controller that it is about, or the candidate; it is
- * started again soon after, or, `for good`, only when the operation has ended. `terminal`: the process of the command line.
+ * The process that is killed:
+ * - `leader`: the controller that runs the operation.
+ * - `target`: the controller that the operation is about, or the candidate. It is restarted soon afterwards.
+ * - `target for good`: the same controller, but it is restarted only when the operation has ended.
+ * - `terminal`: the operator's command.
  */
 export type Victim = 'leader' | 'target' | 'target for good' | 'terminal';
 
@@ -22,7 +26,10 @@ export interface Cell {
   readonly victim: Victim;
 }
 
-/** Workflows that need the same kind of cluster are neighbours, so that each cluster is started once. */
+/**
+ * The victims of each workflow. Workflows that need the same kind of cluster are adjacent, so that each cluster is
+ * started once.
+ */
 const victims: Readonly<Record<Cell['workflow'], readonly Victim[]>> = {
   join: ['leader', 'target', 'target for good', 'terminal'],
   remove: ['leader', 'target', 'target for good', 'terminal'],
@@ -39,7 +46,7 @@ const victims: Readonly<Record<Cell['workflow'], readonly Victim[]>> = {
   recover: ['target', 'terminal'],
 };
 
-/** Why a victim is not among those of a workflow. */
+/** Explains, for the report, why a workflow is not tested with some victims. */
 export const leftOut: Readonly<Partial<Record<Cell['workflow'], string>>> = {
   upgrade:
     'No *target for good*: the step `restart` waits for the operator as long as it takes, and one who does not come back is what it waits for.',
@@ -58,10 +65,10 @@ export function cellsOf(workflow: Cell['workflow']): readonly Cell[] {
   return names.flatMap((at) => victims[workflow].map((victim) => ({ workflow, at, victim })));
 }
 
-/** One step for each workflow and victim, and the next step each time that `rotation` grows by one. */
+/** Selects one step for each workflow and victim. Incrementing `rotation` selects the next step of each. */
 export function selection(rotation: number): readonly Cell[] {
   return cellNames.flatMap((name) =>
-    // Cells that wait half a minute for a lost controller are left to the long run.
+    // Skip `target for good`. Those cells wait half a minute for the lost controller, so only the long run has them.
     victims[name]
       .filter((victim) => victim !== 'target for good')
       .flatMap((victim, place) => {

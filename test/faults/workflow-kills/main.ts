@@ -1,4 +1,4 @@
-/** `npm run faults workflows`: kills at every step of every workflow, one after the other, and prints the matrix. */
+/** `npm run faults workflows`: kills a process at every step of every workflow in turn, and prints the results. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { readOptions } from '../../support/options.js';
 import { cellNames, cellsOf, nameOf } from './cells.js';
@@ -47,7 +47,7 @@ else {
   const before = values.missing === undefined ? [] : rowsIn(values.missing);
   const isThere = new Set(before.filter(isPlayed).map(({ cell }) => nameOf(cell)));
   const [only, at, victim] = [listed(values.only), listed(values.at), listed(values.victim)];
-  // In the order in which they are named.
+  // Run the workflows in the order in which `--only` names them.
   const names = only === undefined ? cellNames : only.flatMap((one) => cellNames.filter((name) => name === one));
   const cells = names
     .flatMap(cellsOf)

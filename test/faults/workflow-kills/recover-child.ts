@@ -1,6 +1,6 @@
 /**
- * A controller that ends itself with SIGKILL as soon as its log says that a recovery has come to a step, in the middle of which
- * nothing of it is tidied up: NATS_URL CLUSTER ID DIRECTORY STEP
+ * A controller that kills itself with SIGKILL, without any cleanup, as soon as it logs that a recovery has reached the
+ * given step. The arguments are NATS_URL CLUSTER ID DIRECTORY STEP.
  */
 import { LogOutput } from '../../../messaging/text/log-output.js';
 import { runController } from '../../../node/server/run.js';

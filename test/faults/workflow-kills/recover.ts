@@ -1,4 +1,7 @@
-/** The one workflow that runs where there is no leader: a survivor goes on alone. Killed at each step, it starts whole. */
+/**
+ * Kills during `recover`, the workflow in which a surviving member continues alone without a leader. After a kill at
+ * any step, the survivor must start either fully recovered or unchanged.
+ */
 
 import { checkoutRoot } from '../../support/checkout.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
@@ -15,7 +18,7 @@ const written = 20;
 export class RecoverWorld {
   private constructor(
     private readonly cluster: TestCluster,
-    /** The survivor's directory at the loss of the others. */
+    /** A copy of the survivor's directory from the moment at which the other members were lost. */
     private readonly directory: string,
     private readonly acknowledged: readonly string[],
   ) {}
@@ -47,12 +50,12 @@ export class RecoverWorld {
       } else {
         const { signal } = await child.waitForExit(patienceMs);
         if (signal !== 'SIGKILL') problems.push(`the survivor ended with ${signal}`);
-        // The command would wait another half minute for its answer.
+        // Kill the command too, because it would wait another half minute for its answer.
         await terminal.kill();
         again = await this.#survivor(directory, undefined);
       }
       outcome = await this.#outcome();
-      // Ask again, unless the recovery was done before the kill.
+      // Run the recovery again, unless it was done before the kill.
       if (outcome !== 'done') {
         const { code, stderr } = await runQuorate(this.#recover, { env: this.#env, timeoutMs: patienceMs });
         if (code !== 0) problems.push(`asked for again, it was refused: ${stderr}`);
@@ -93,7 +96,7 @@ export class RecoverWorld {
     return this.cluster.api.request('status.get', {}, { node: survivor, timeoutMs: patienceMs });
   }
 
-  /** Which of the two it is, when it has settled. */
+  /** Waits until the survivor is either recovered or in its previous state, and returns which of the two. */
   async #outcome(): Promise<string> {
     return eventually(
       async () => {

@@ -18,7 +18,7 @@ function sectionOf(workflow: Row['cell']['workflow'], rows: readonly Row[]): str
   const wordOf = (at: string, victim: Victim): string => {
     const row = rows.findLast(({ cell }) => cell.at === at && cell.victim === victim);
     if (row === undefined) return '';
-    // Ids are those of that run.
+    // Mask the controller ids, because they differ from run to run.
     return row.problems.length > 0 ? '**WRONG**' : row.outcome.replace(/\b(n)\d+\b/g, '$1X').replaceAll('|', '/');
   };
   return `## ${workflow}

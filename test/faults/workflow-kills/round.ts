@@ -1,6 +1,7 @@
 /**
- * One operation, asked for by a real command line, with one victim killed by SIGKILL in the moment in which the record says that
- * the step runs: it ends as done, or is taken back, or says why not and what to do; it is never half, and writes go on.
+ * Runs one operation through the real command line, and kills one victim with SIGKILL as soon as the record shows that
+ * the chosen step is running. The operation must succeed, be undone, or fail with a reason and a remedy. It must never
+ * be left half done, and writes must continue.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAsked, isKnown, type OperationView, type StepRecord } from '../../../messaging/schemas/operations.js';
@@ -13,11 +14,11 @@ import { patienceMs, type World } from './world.js';
 
 export interface Row {
   readonly cell: Cell;
-  /** `done`; `taken back` with why; `failed`, with why, where there is no way back. */
+  /** `done`; `taken back: REASON` if the operation was undone; or `failed: REASON` if it could not be undone. */
   readonly outcome: string;
   readonly tookMs: number;
   readonly longestGapMs: number;
-  /** There should be none. */
+  /** The violations that were found. Empty if the round passed. */
   readonly problems: readonly string[];
 }
 
@@ -124,7 +125,7 @@ class Terminal {
     return tailOf(this.#process?.logs() ?? '');
   }
 
-  /** Checks that the command survived, and that its output agrees with the record. */
+  /** Checks that the command survived, and that its exit code agrees with the record. */
   async agreesWith(ended: OperationView): Promise<readonly string[]> {
     const { code } = (await this.#process?.waitForExit(patienceMs)) ?? { code: null };
     const expected = ended.state === 'done' ? 0 : 1;
@@ -132,7 +133,7 @@ class Terminal {
   }
 }
 
-/** Waits for its moment, kills once, and starts again what was killed. */
+/** Waits for the chosen step, kills the victim once, and restarts it if it is a controller. */
 class Strike {
   hasStruck = false;
   #latest: OperationView | undefined;
@@ -150,7 +151,7 @@ class Strike {
   hear(operation: OperationView): void {
     if (operation.parameters.workflow !== this.cell.workflow || operation.startedAt < this.#from - clockSlackMs) return;
     this.#latest = operation;
-    // A record that was not heard does not let the moment pass.
+    // Kill in any state after `pending`, in case the record that showed the step as running was not received.
     if (!this.hasStruck && stateOf(operation, this.cell.at) !== 'pending') {
       this.hasStruck = true;
       this.#then(() => this.#kill(operation));
@@ -177,7 +178,10 @@ class Strike {
     await cluster.restart(id);
   }
 
-  /** Where leadership moves by itself in this moment, a check may refuse it: then nothing was changed, and it is asked again. */
+  /**
+   * Waits until the operation has begun. If leadership happens to move just then, a check may refuse the operation.
+   * Nothing has changed in that case, so the command is run again.
+   */
   async begun(): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       await eventually(() => this.#latest !== undefined || !this.terminal.isRunning(), {
@@ -191,7 +195,7 @@ class Strike {
     }
   }
 
-  /** Resolves to the record as it ended. */
+  /** Waits until the operation has ended, and resolves to its final record. */
   async ended(): Promise<OperationView> {
     const id = this.#latest?.id ?? '';
     return eventually(
@@ -203,7 +207,7 @@ class Strike {
     );
   }
 
-  /** When all that was killed runs again. */
+  /** Resolves when the killed controller runs again. A `target for good` is restarted here. */
   async over(): Promise<void> {
     await within(this.#work, 'what was killed to be started again', patienceMs);
     if (this.#awaited === undefined) return;
@@ -214,5 +218,5 @@ class Strike {
 }
 
 const attemptsMax = 4;
-/** Between the clocks of two processes of one machine. */
+/** Tolerance between the clocks of two processes on one machine. */
 const clockSlackMs = 50;

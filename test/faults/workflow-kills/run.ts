@@ -1,4 +1,4 @@
-/** Plays cells one after the other, on one cluster at a time, which is kept while the cells need its kind. */
+/** Runs cells one after the other. A cluster is reused for as long as the cells need the same kind of cluster. */
 import type { ClusterOptions } from '../../support/cluster.js';
 import type { Cell } from './cells.js';
 import { RecoverWorld } from './recover.js';

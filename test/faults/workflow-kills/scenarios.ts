@@ -1,4 +1,4 @@
-/** How each workflow is asked for on the command line, whom it is about, and what is whole afterwards. */
+/** The scenario of each workflow: its command line, its target, and the checks of the cluster's state afterwards. */
 import { isDeepStrictEqual } from 'node:util';
 import type { OperationView } from '../../../messaging/index.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
@@ -9,18 +9,18 @@ import type { KilledWorkflow } from './cells.js';
 import { patienceMs, type World } from './world.js';
 
 export interface Scenario {
-  /** Which kind of cluster it needs. */
+  /** The kind of cluster that the scenario needs. */
   readonly world: 'cluster' | 'standalone' | 'older';
   readonly prepare: (world: World) => Promise<Prepared>;
 }
 
 export interface Prepared {
-  /** After `quorate`; confirmation and the rest come after them. */
+  /** The arguments of `quorate`, including the confirmation flags. The caller appends `--json`. */
   readonly args: readonly string[];
   readonly target: string;
   /** The operator's work on the machines during the operation. */
   readonly assist?: (operation: OperationView) => Promise<void>;
-  /** One sentence for each thing that is half. */
+  /** Checks the state after the operation, and returns one sentence for each inconsistency. */
   readonly problems: (ended: OperationView) => Promise<readonly string[]>;
   readonly tidy?: () => Promise<void>;
 }
@@ -42,7 +42,10 @@ async function expectAt(world: World, id: string, expected: readonly Where[]): P
   return expected.includes(where) ? [] : [`${id} is ${where}, not ${expected.join(' or ')}`];
 }
 
-/** A controller that is there and no member any more says so itself; a candidate that had stored nothing yet starts blank. */
+/**
+ * Checks that a running controller that was removed reports this itself. It may also report `blank`, because a
+ * candidate that had stored nothing yet restarts blank.
+ */
 async function knows(world: World, id: string): Promise<readonly string[]> {
   if (!world.cluster.node(id).isRunning() || (await whereIs(world, id)) !== 'removed') return [];
   const isTold = () => ['removed', 'blank'].includes(world.cluster.statuses().get(id)?.state ?? '');
@@ -96,7 +99,7 @@ const replace: Scenario['prepare'] = async (world) => {
     target,
     problems: async (ended) => {
       const exchanged = (await whereIs(world, old)) === 'removed';
-      // Beyond the exchange the new one stays, also where it was not seen to be well.
+      // Once the replacement is committed, the new member stays a voter, even if a later verification failed.
       const whole = exchanged
         ? await expectAt(world, target, ['voter'])
         : await expectAt(world, target, ['removed', 'nowhere']);

@@ -1,6 +1,6 @@
 /**
- * A daily changing sample of the kills at each step of each workflow; `npm run faults workflows` runs all. The kill points
- * come from the workflows' definitions, so a new step is included by itself.
+ * Runs a sample of the kills at each step of each workflow. The sample changes daily; `npm run faults workflows` runs
+ * all of them. The kill points come from the workflows' definitions, so a new step is included automatically.
  */
 import test from 'ava';
 import { workflows } from '../../../node/workflows/index.js';

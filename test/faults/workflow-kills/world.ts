@@ -1,4 +1,4 @@
-/** A cluster of real processes that workflows are run on again and again, with a client that never stops writing. */
+/** A cluster of real processes on which workflows are run repeatedly, with a client that writes continuously. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiParams, ApiResult, OperationView } from '../../../messaging/index.js';
 import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';
@@ -10,7 +10,7 @@ const betweenWritesMs = { inOperation: 20, otherwise: 250 };
 const pageSize = 1_000;
 
 export class World {
-  /** Ids of services whose creation was acknowledged, and that nothing has taken back since. */
+  /** Ids of services whose creation was acknowledged, and that no restore has reverted since. */
   acknowledged = new Set<string>();
   readonly failures: string[] = [];
   longestGapMs = 0;
@@ -54,7 +54,7 @@ export class World {
     }
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Pauses the writer. Resolves when no write is in flight. */
   async pauseWrites(): Promise<void> {
     this.#paused = true;
     await this.#idle;
@@ -67,7 +67,7 @@ export class World {
     this.#idle = this.#write();
   }
 
-  /** Resolves when so many more writes were acknowledged. */
+  /** Resumes the writer, and resolves when the given number of further writes has been acknowledged. */
   async progress(writes: number): Promise<void> {
     this.resumeWrites();
     const goal = this.acknowledged.size + writes;
@@ -87,7 +87,7 @@ export class World {
     return id;
   }
 
-  /** Runs a workflow to its end, with retries, because a restarted controller may not be heard by all yet. */
+  /** Runs a workflow to its end. It retries, because a restarted controller may not be known to all members yet. */
   async run(parameters: ApiParams<'operation.start'>): Promise<OperationView> {
     return eventually(() => this.cluster.run(parameters, patienceMs), {
       what: `${parameters.workflow} to be done`,
@@ -100,7 +100,7 @@ export class World {
     return this.api.request('members.list', {}, { timeoutMs: patienceMs });
   }
 
-  /** Ends the processes of all that are no members. */
+  /** Stops all controllers that are not members. */
   async endOthers(): Promise<void> {
     const { members } = await this.members();
     for (const id of this.#others) {
