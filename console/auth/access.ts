@@ -10,39 +10,43 @@ import type { AuthStore } from './store.js';
 
 export interface Access {
   readonly store: AuthStore;
-  /** As it was when the command began. */
+  /** The deployment's record, as it was read when the command started. */
   readonly deployment: Deployment;
   readonly servers: readonly string[];
-  /** The servers expect the TLS handshake before their greeting. */
+  /** Whether the servers expect the TLS handshake before they send their INFO greeting. */
   readonly tlsFirst?: boolean;
-  /** Whether the confirmation of a server counts if that server cannot be reached for a test. */
+  /** Whether to trust a server's own confirmation of a change if the server cannot be reached for a test. */
   readonly acceptsUntested?: boolean;
-  /** Called under the lock of the folder, just before a revocation is saved. It prevents the revocation by throwing. */
+  /** Called while the folder is locked, just before a revocation is saved. If it throws, nothing is revoked. */
   readonly beforeRevoking?: () => Promise<void>;
 }
 
 export type KeyFile = Pick<ConnectionOptions, 'nkeySeedFile' | 'credsFile'>;
 
-/** A server that takes longer to accept a connection counts as away. */
+/** A server that takes longer than this to accept a connection counts as unreachable (`away`). */
 const connectMaxMs = 3_000;
-/** Long enough for an election. */
+/** Timeout of a request to the controllers. It is long enough to outlast an election. */
 const requestMaxMs = 5_000;
 
-/** `servers`: default, the hosts of the deployment. @throws QuorateError `invalid-config` */
+/**
+ * Reads the deployment from the folder. `servers` defaults to the hosts of the deployment.
+ * @throws QuorateError `invalid-config`
+ */
 export function accessTo(store: AuthStore, servers: readonly string[] | undefined): Access {
   const deployment = store.read();
   return { store, deployment, servers: servers ?? serversOf(deployment) };
 }
 
-/** The flags with which another command uses the same folder and servers. */
+/** The flags that make another command use the same folder and servers. */
 export function flagsOf({ store, deployment, servers, tlsFirst }: Access): FolderFlags {
   const isOwn = servers.join() === serversOf(deployment).join();
   return folderFlags({ directory: store.directory, servers: isOwn ? undefined : servers, tlsFirst });
 }
 
 /**
- * For commands that take their servers from a context: whether these are other addresses than the deployment's, such as a
- * tunnel's. A list that is merely incomplete or outdated must not replace the deployment's, because every server is to be tested.
+ * Whether `servers` has no address in common with the deployment, as is the case with a tunnel. Commands that get their
+ * servers from a context use those only if this is true. A list that is merely incomplete or outdated must not replace
+ * the deployment's list, because every server has to be tested.
  */
 export function isDetour(servers: readonly string[], deployment: Pick<Deployment, 'hosts' | 'port'>): boolean {
   const own = serversOf(deployment).map(addressOf);
@@ -91,7 +95,10 @@ interface ClientOptions extends Pick<ApiClientOptions, 'origin' | 'timeoutMs'> {
   readonly who?: Asker;
 }
 
-/** Runs `work` with a client of the controllers. Returns the error instead of throwing it, because most callers go on without. */
+/**
+ * Runs `work` with an API client that is connected to the controllers. An error is returned instead of thrown, because
+ * most callers can continue without the controllers.
+ */
 export async function withControllers<T>(
   access: Access,
   work: (client: ApiClient, connection: NatsConnection) => Promise<T>,

@@ -16,18 +16,21 @@ import { isIP } from 'node:net';
 import { plainHost } from './host.js';
 
 export interface Certificate {
-  /** PEM. */
+  /** The certificate in PEM. */
   readonly certificate: string;
-  /** PEM, PKCS #8: a secret. */
+  /** The private key in PEM (PKCS #8). It is a secret. */
   readonly privateKey: string;
 }
 
 const dayMs = 24 * 3_600_000;
-/** Long, because a new authority means giving every client a new file. */
+/**
+ * Validity of the certificate authority. It is long, because replacing the authority means giving every client a new
+ * file.
+ */
 const authorityDays = 3_650;
-/** `quorate auth certificate` renews this certificate without any change for clients. */
+/** Validity of a server certificate. `quorate auth certificate` renews it without any change on the clients. */
 export const serverDays = 730;
-/** Tolerance for clocks that differ. */
+/** Certificates are backdated by this much to tolerate clock skew. */
 const backdatedMs = 3_600_000;
 
 const oids = {
@@ -43,7 +46,7 @@ const oids = {
   clientAuth: '1.3.6.1.5.5.7.3.2',
 } as const;
 
-/** `now` in milliseconds since 1970. */
+/** Creates a self-signed certificate authority. `now` is in milliseconds since 1970. */
 export function makeAuthority(name: string, now: number): Certificate {
   const keys = newKeys();
   const body = certificateBody({
@@ -63,8 +66,9 @@ export function makeAuthority(name: string, now: number): Certificate {
 }
 
 /**
- * Certificate for servers with any of `hosts` (names or addresses). The servers of the cluster also use it as clients of each
- * other. That of a leaf node is not valid for this purpose, because a route would carry every subject.
+ * Creates a server certificate that is valid for each of `hosts` (names or addresses). The cluster's NATS servers also
+ * use it as their client certificate on the routes between them. A leaf node's certificate is not valid as a client
+ * certificate, because it would let the leaf open a route, which carries every subject.
  */
 export function makeServerCertificate(
   authority: Certificate & { readonly name: string },
@@ -121,7 +125,7 @@ interface Body {
 /** TBSCertificate, RFC 5280 section 4.1. */
 function certificateBody({ issuer, subject, publicKey, notBefore, notAfter, extensions }: Body): Buffer {
   const version3 = tagged(0xa0, integer(Buffer.from([2])));
-  // At most 20 octets, positive and unpredictable (section 4.1.2.2).
+  // The serial number must have at most 20 octets, and be positive and unpredictable (section 4.1.2.2).
   const serial = randomBytes(16);
   serial.writeUInt8((serial.readUInt8(0) & 0x3f) | 0x40, 0);
   return sequence(

@@ -1,4 +1,4 @@
-/** The checks before a controller loses the key with which it is connected. Pure. */
+/** The checks that run before a controller's current key is revoked. Pure. */
 import { fail, ok, warn } from '../../messaging/finding.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/health/members.js';
@@ -12,14 +12,17 @@ export interface KeyLoss {
   readonly statuses: readonly NodeStatus[];
   /** Why the controllers could not be asked; null if they were. */
   readonly unreachable: string | null;
-  /** Controllers that still answer although their key is revoked, because their NATS server lacks the change so far. */
+  /**
+   * Controllers whose key is revoked, but that still answer because their NATS server has not applied the change yet.
+   */
   readonly revoked: readonly string[];
-  /** How to avoid the loss. */
+  /** Advice on how to avoid cutting the controller off. */
   readonly remedy: string;
 }
 
 export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: KeyLoss): readonly Finding[] {
-  // Other controllers that are blank or removed know nothing about the members.
+  // The check is inconclusive if only other blank or removed controllers answer, because they know nothing about the
+  // members.
   if (statuses.every(({ node, state }) => node !== id && state !== 'member' && state !== 'standalone')) {
     const sentence = `It is not known whether the cluster needs ${id}: ${unreachable ?? 'no member answers'}.`;
     return [warn('cluster-heard', sentence, 'Check `quorate status`; --nats names other addresses.')];
@@ -36,7 +39,8 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   if (!isVoter) return [warn('not-a-member', `${id} is a learner, and would be cut off.`, remedy)];
   const stays = warn('not-a-member', `${id} is a voter: it would be cut off, and still count for the quorum.`, remedy);
   const { ableVoters } = judgeHealth(facts);
-  // Without a leader, any member that answers may be needed to elect one. The leader may still count one that was just cut off.
+  // Without a leader, every member that answers counts, because it may be needed to elect one. Revoked members never
+  // count, although the leader may still list a member that was just cut off.
   const able = statuses
     .filter(({ node, state }) => state === 'member' && !revoked.includes(node))
     .map(({ node }) => node)
@@ -49,7 +53,10 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, before + remedy)];
 }
 
-/** The cluster may be working, and only its leader knows whether another operation or revocation is under way. */
+/**
+ * The finding for a cluster whose quorum answers but whose leader does not. It is a failure, because the cluster may be
+ * working, and only its leader knows whether another operation or revocation is in progress.
+ */
 export function uncheckedByLeader({ message }: Error): Finding {
   const sentence = `A quorum answers, but no leader has run its checks: ${message.replace(/\.$/, '')}.`;
   return fail('leader-answers', sentence, 'Check `quorate status`, and run the command again.');
@@ -63,8 +70,9 @@ export function isQuorumHeard(members: readonly NodeStatus[]): boolean {
 }
 
 /**
- * When a reload of static keys disconnects a client, nats-server 2.9 withdraws its subscriptions from the other servers, and does
- * not announce them when the client returns.
+ * Fails the check if several servers run nats-server 2.9. When a reload of static keys disconnects a client, that
+ * version removes the client's subscriptions from the other servers, and does not propagate them again when the client
+ * reconnects.
  */
 export function reloadFindings(id: string, serverVersion: string, servers: number, remedy: string): readonly Finding[] {
   if (!serverVersion.startsWith('2.9.') || servers < 2) return [];
@@ -72,7 +80,7 @@ export function reloadFindings(id: string, serverVersion: string, servers: numbe
   return [fail('server-version', sentence, remedy)];
 }
 
-/** The findings of this machine and of the leader. If both have run a check, the worse finding counts. */
+/** Merges the findings of the local checks with those of the leader. If both ran a check, the worse finding is kept. */
 export function mergeFindings(own: readonly Finding[], ofLeader: readonly Finding[]): readonly Finding[] {
   const weightOf = ({ outcome }: Finding): number => ['ok', 'warn', 'fail'].indexOf(outcome);
   const byCheck = new Map<string, Finding>();

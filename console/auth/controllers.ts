@@ -1,4 +1,6 @@
-/** Asks the controllers before `quorate auth` takes a key from one of them, and moves a controller to its new key. */
+/**
+ * Queries the controllers before `quorate auth` revokes a controller's key, and switches a controller to its new key.
+ */
 
 import { existsSync } from 'node:fs';
 import type { ApiClient } from '../../messaging/api-client.js';
@@ -17,20 +19,26 @@ export interface ControllerFacts {
   /** See `KeyLoss`. */
   readonly revoked: readonly string[];
   readonly serverVersion: string;
-  /** What the controller says of its key. `older`: its version cannot say. Null: it does not answer. */
+  /**
+   * The controller's answer to `key.get`. It is `older` if the controller's version does not support that verb, and
+   * null if the controller does not answer.
+   */
   readonly key: ApiResult<'key.get'> | 'older' | null;
 }
 
-/** Controllers usually answer within a round trip. */
+/** How long to collect statuses on the first attempt. Controllers usually answer within one round trip. */
 const collectMs = 700;
-/** A voter that is silent for this long too counts as absent. */
+/** How long to collect statuses on the second attempt. A voter that still does not answer counts as absent. */
 const collectAgainMs = 2_000;
-/** A switch hands leadership over, and renews three connections one after the other. */
+/**
+ * Timeout of a key switch, in which the controller transfers leadership and replaces its three connections one by one.
+ */
 const switchMaxMs = 30_000;
 
 export async function askControllers(access: Access, id: string): Promise<ControllerFacts> {
   const facts = await askAs(access, id, registrar);
-  // Servers with the accounts of an earlier release do not let the registrar ask for statuses.
+  // NATS servers with the accounts of an earlier release do not allow the registrar to request statuses, so fall back
+  // to an operator's key.
   const operator = access.deployment.identities.find(
     (each) => each.role === 'operator' && existsSync(keyPathOf(access, each)),
   );
@@ -60,7 +68,10 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
     : facts;
 }
 
-/** Asks a second time if a voter is missing, so that a late answer does not look like a lost quorum. */
+/**
+ * Collects the statuses. It asks a second time if a voter is missing, so that a late answer does not look like a lost
+ * quorum.
+ */
 async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
   const first = await client.collectStatus(collectMs);
   const voters = first.flatMap(({ raft }) => raft?.configuration.voters ?? []);
@@ -68,14 +79,14 @@ async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]
   return isComplete ? first : client.collectStatus(collectAgainMs);
 }
 
-/** Has the controller create its next key, and returns the public half. */
+/** Asks the controller to create its next key pair, and returns the public key. */
 export async function createKeyOn(access: Access, id: string): Promise<string> {
   const made = await withControllers(access, (client) => client.request('key.create', {}, { node: id }));
   if (made instanceof QuorateError) throw notSwitched(id, made);
   return made.publicKey;
 }
 
-/** Returns when all connections of the controller use this key. */
+/** Asks the controller to switch to this key, and returns when all its connections use the key. */
 export async function switchKeyOn(access: Access, id: string, key: ApiParams<'key.switch'>): Promise<void> {
   const failure = await withControllers(access, (client) =>
     client.request('key.switch', key, { node: id, timeoutMs: switchMaxMs }),

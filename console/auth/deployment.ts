@@ -22,7 +22,7 @@ const identitySchema = z.object({
   /** Only for operators. */
   access: z.enum(operatorAccesses).optional(),
   publicKey: keySchema,
-  /** The previous key, while both are accepted. */
+  /** The previous key, during a rotation in which both keys are accepted. */
   previousKey: keySchema.nullable().default(null),
   /** Milliseconds since 1970. */
   createdAt: z.number(),
@@ -37,7 +37,7 @@ const revocationSchema = z.object({
 });
 export type Revocation = z.infer<typeof revocationSchema>;
 
-/** A one-time token that was issued. Its key can connect only to enrol a router with another key. */
+/** A one-time token that was issued. The token's key is only permitted to submit the router's own key for enrolment. */
 const enrolmentSchema = z.object({ router: identifierSchema, publicKey: keySchema, expiresAt: z.number() });
 export type Enrolment = z.infer<typeof enrolmentSchema>;
 
@@ -50,11 +50,14 @@ const trustSchema = z.object({
   systemAccountJwt: z.string(),
   /** Public key of the account in which the cluster runs. */
   account: z.string(),
-  /** The newest JWT of that account which this folder knows, with its revocations. */
+  /** The newest JWT of that account that is known to this folder. It contains the revocations. */
   accountJwt: z.string(),
   clusterPort: portSchema,
   leafPort: portSchema,
-  /** Only if `quorate auth` keeps a folder for each host: where it will be there. Null: where it is created. */
+  /**
+   * The path at which each host's folder will be installed on that host. Null means the path at which the folder is
+   * created. It is absent unless `quorate auth` keeps a folder for each host.
+   */
   natsFolder: z.string().nullable().optional(),
 });
 export type Trust = z.infer<typeof trustSchema>;
@@ -64,10 +67,12 @@ const leafSchema = z.object({
   host: z.string(),
   port: portSchema,
   routers: z.array(identifierSchema),
-  /** Where its files and its state are on its host. */
+  /** The paths of the leaf's configuration files and of its state on its host. */
   folder: z.string().optional(),
   stateFolder: z.string().optional(),
-  /** The keys of its links. Earlier ones stay valid while the leaf's new folder is on its way. */
+  /**
+   * The current key of the leaf's link. The previous keys stay valid while the leaf's new folder is being installed.
+   */
   linkKey: keySchema,
   previousKeys: z.array(keySchema),
   createdAt: z.number(),
@@ -75,18 +80,24 @@ const leafSchema = z.object({
 export type Leaf = z.infer<typeof leafSchema>;
 
 export const deploymentSchema = z.object({
-  /** 1: the keys are in the configuration of nats-server. 2: operator mode, which earlier releases must not touch. */
+  /**
+   * Version 1 has static keys, which are listed in the configuration of nats-server. Version 2 is operator mode, which
+   * earlier releases must not modify.
+   */
   version: z.literal([1, 2]),
   cluster: identifierSchema,
   /** Names and addresses of the hosts of the NATS servers. */
   hosts: z.array(z.string().min(1).max(253)).min(1).max(32),
   port: portSchema,
-  /** Command that reloads nats-server after each change. Without it, the nats-server on this machine gets a signal. */
+  /**
+   * Command that reloads nats-server after each change. If it is null, the nats-server on this machine is sent a
+   * signal.
+   */
   reloadCommand: z.string().nullable(),
   identities: z.array(identitySchema),
   revoked: z.array(revocationSchema),
   enrolments: z.array(enrolmentSchema),
-  /** Only with static keys: see `changeAndReload`. */
+  /** Keys that test whether a server has reloaded; see `changeAndReload`. Only with static keys. */
   probeKeys: z.array(keySchema).optional(),
   /** Only in operator mode. */
   trust: trustSchema.optional(),
@@ -99,7 +110,10 @@ export function isOperatorMode(deployment: Deployment): deployment is OperatorDe
   return deployment.trust !== undefined;
 }
 
-/** @throws QuorateError `invalid-config` if the keys are in the configuration of nats-server. `what` needs operator mode. */
+/**
+ * Asserts that the deployment is in operator mode. `what` names the feature that requires it, for the error message.
+ * @throws QuorateError `invalid-config` if the deployment has static keys
+ */
 export function inOperatorMode(deployment: Deployment, what: string): OperatorDeployment {
   if (isOperatorMode(deployment)) return deployment;
   throw new QuorateError('invalid-config', `${what} needs NATS's operator mode, and this deployment has static keys`, {
@@ -107,7 +121,10 @@ export function inOperatorMode(deployment: Deployment, what: string): OperatorDe
   });
 }
 
-/** Only the newest revocations are kept, for information. In operator mode, the account's JWT holds them all. */
+/**
+ * The record keeps only the newest revocations, for information. In operator mode, the account's JWT contains all of
+ * them.
+ */
 const revocationsMax = 10_000;
 const enrolmentsMax = 1_000;
 
@@ -123,8 +140,8 @@ export function identityOf(deployment: Deployment, role: ManagedRole, name: stri
 }
 
 /**
- * @throws QuorateError `already-exists` if the name is taken. Controllers and operators share their names, because they use the
- * same subjects.
+ * @throws QuorateError `already-exists` if the name is taken. Controllers and operators share one namespace, because
+ * they use the same subjects.
  */
 export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'previousKey'>): Deployment {
   const sharesNames = (role: Identity['role']): boolean => role !== 'router';
@@ -180,7 +197,10 @@ export function withKeys(
   return { ...deployment, identities: deployment.identities.map((each) => (each === identity ? changed : each)) };
 }
 
-/** A second token for a router replaces the first. @throws QuorateError `already-exists`, `overloaded` */
+/**
+ * Adds a token, which replaces any earlier token of the same router.
+ * @throws QuorateError `already-exists`, `overloaded`
+ */
 export function withEnrolment(deployment: Deployment, enrolment: Enrolment, now: number): Deployment {
   if (identityOf(deployment, 'router', enrolment.router) !== undefined) throw routerHasKey(enrolment.router);
   const others = withoutExpired(deployment, now).enrolments.filter((each) => each.router !== enrolment.router);
@@ -246,7 +266,7 @@ export function known(deployment: Deployment, role: ManagedRole, name: string): 
   throw notInFolder(`${role} ${name}`);
 }
 
-/** The form of names for this role. */
+/** The schema that names of this role must match. */
 export function nameSchemaOf(role: ManagedRole): z.ZodType<string> {
   return role === 'router' ? identifierSchema : nodeIdSchema;
 }

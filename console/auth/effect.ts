@@ -1,23 +1,25 @@
-/** What the NATS servers were seen to do after a change of keys. */
+/** The observed effect of a change of keys on the NATS servers. */
 import { listed, plural } from '../../messaging/text/words.js';
 
 export interface ServerEffect {
-  /** Its address; for a leaf node, its {@link leafLabel}. */
+  /** The server's address; for a leaf node, its {@link leafLabel}. */
   readonly server: string;
   /**
-   * `applied`: a test showed the change. `outdated`: the change is missing. `untested`: the server says that it has the change, but
-   * cannot be reached for a test. `away`: it does not answer.
+   * - `applied`: a test showed that the server has the change.
+   * - `outdated`: the server does not have the change.
+   * - `untested`: the server reports that it has the change, but cannot be reached for a test.
+   * - `away`: the server does not answer.
    */
   readonly state: 'applied' | 'outdated' | 'untested' | 'away';
 }
 
 export const leafLabel = (name: string): string => `leaf ${name}`;
 
-/** A test of a server fails at least this often before the server counts as away. */
+/** Minimum number of failed tests before a server counts as `away`. */
 export const awayAttemptsMin = 3;
 
 export interface Reload {
-  /** Whether the change was handed to the servers. */
+  /** Whether the change was delivered to the servers. */
   readonly done: boolean;
   /** The result, or the steps left to do by hand. */
   readonly sentence: string;
@@ -26,8 +28,9 @@ export interface Reload {
 export interface Applied {
   readonly reload: Reload;
   /**
-   * True: every server was tested and has the change, apart from untested ones that the operator accepts. False: one was handed it
-   * in vain. Null: not all could be tested.
+   * Whether the change is in effect. True if every server was tested and has the change, except for untested servers
+   * that the operator chose to accept. False if the change was delivered but a server has not applied it. Null if not
+   * all servers could be tested.
    */
   readonly seen: boolean | null;
   readonly servers: readonly ServerEffect[];
@@ -37,7 +40,9 @@ export function serversIn({ servers }: Pick<Applied, 'servers'>, state: ServerEf
   return servers.filter((each) => each.state === state).map(({ server }) => server);
 }
 
-/** `tested on 2 of 3 servers; away: …`; empty if no server was tested. */
+/**
+ * Summarises the tests, as in `in effect on 2 of 3 servers; away: …`. Returns an empty string if no server was tested.
+ */
 export function testedSentence(applied: Pick<Applied, 'servers'>): string {
   const all = applied.servers.length;
   if (all === 0) return '';

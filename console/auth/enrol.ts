@@ -1,4 +1,4 @@
-/** The router's side of an enrolment: creates a key, sends its public half, and waits until NATS accepts it. */
+/** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
@@ -27,8 +27,8 @@ const acceptedMaxMs = 30_000;
 const acceptedPollMs = 100;
 
 /**
- * Can be repeated with the same token and folder: an existing key is used again unless it was revoked, and nothing is sent if
- * NATS already accepts it.
+ * Enrols the router that the token names. It is safe to repeat with the same token and folder: an existing key is
+ * reused unless it was revoked, and nothing is sent if NATS already accepts the key.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
@@ -37,7 +37,8 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   refuseOtherRouter(token, directory);
   const present = existsSync(files.config) ? readTextFile(files.config) : null;
   const config = routerConfig(token, directory, files.config, present);
-  // A router may run from this directory, and must keep its authority if the enrolment fails.
+  // Write the CA certificate to a temporary file, because a router may be running from this directory and must keep its
+  // current CA certificate if the enrolment fails.
   const tls = { caFile: `${files.authority}.next`, handshakeFirst: token.tlsFirst };
   write(tls.caFile, token.authority);
   try {
@@ -54,14 +55,18 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   }
 }
 
-/** A mistyped directory or a mixed-up token must not take the key of the router that runs there. */
+/**
+ * Throws if the directory belongs to another router, so that a mistyped directory or the wrong token cannot replace
+ * that router's key.
+ */
 function refuseOtherRouter(token: EnrolmentToken, directory: string): void {
   const files = routerFilesIn(directory);
   const hasCreds = existsSync(files.creds);
   if (!hasCreds && !existsSync(files.seed)) return;
   const { cluster = token.cluster, id = token.router } = configuredRouter(files.config);
   const name = hasCreds ? (userClaimsOf(readTextFile(files.creds))?.name ?? id) : id;
-  // A seed can be enrolled in another cluster without being lost, but creds would be replaced.
+  // Allow a seed of the same router from another cluster, because enrolment keeps the seed. A creds file would be
+  // replaced.
   if (name === token.router && (cluster === token.cluster || !hasCreds)) return;
   throw new QuorateError(
     'already-exists',
@@ -104,7 +109,10 @@ async function enrolCreds(token: EnrolmentToken, own: Credentials & { credsFile:
 const copyRemedy =
   'Copy nats/accounts.conf from the folder of `quorate auth` to each NATS host and reload the servers, or set a command for that with `quorate auth set --reload-command`.';
 
-/** @throws QuorateError `invalid-config` if the file holds something else. */
+/**
+ * Returns the public key of the seed in this file, and creates a seed if there is no file.
+ * @throws QuorateError `invalid-config` if the file does not contain a seed
+ */
 function keyIn(seedFile: string): string {
   if (existsSync(seedFile)) {
     const known = publicKeyOf(readTextFile(seedFile));
@@ -120,7 +128,7 @@ function keyIn(seedFile: string): string {
 
 type Credentials = Parameters<typeof openConnection>[0];
 
-/** @throws QuorateError `nats-unreachable` if no server answers. */
+/** Whether NATS accepts these credentials. @throws QuorateError `nats-unreachable` if no server answers. */
 async function isTaken(own: Credentials): Promise<boolean> {
   try {
     await (await openConnection(own)).close();
@@ -163,7 +171,10 @@ async function handIn(connection: NatsConnection, token: EnrolmentToken, publicK
   }
 }
 
-/** Writes the token's key to `file` while connecting, because a connection reads seeds only from files. */
+/**
+ * Connects with the token's key. The key is written to `file` temporarily, because connections read seeds only from
+ * files.
+ */
 async function withToken(token: EnrolmentToken, own: Credentials, file: string, now: number): Promise<NatsConnection> {
   const { jwt, seed, expiresAt } = token;
   if (expiresAt <= now)

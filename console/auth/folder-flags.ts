@@ -1,6 +1,6 @@
 /**
- * A command that is printed as advice must act on the same deployment as the command that printed it. Without --dir, it would use
- * ./quorate-auth, which may belong to another cluster.
+ * Builds the flags for commands that are suggested in messages. A suggested command must act on the same deployment as
+ * the command that printed it. Without --dir, it would use ./quorate-auth, which may belong to another cluster.
  */
 import { resolve } from 'node:path';
 import { type ErrorCode, QuorateError } from '../../messaging/errors.js';
@@ -15,7 +15,7 @@ export interface Folder {
   readonly tlsFirst?: boolean | undefined;
 }
 
-/** Text to append to a command. Each is empty, or begins with a space. */
+/** Flags to append to a command. Each string is either empty or begins with a space. */
 export interface FolderFlags {
   /** For a command that only reads the folder, or takes its servers from a context. */
   readonly dir: string;
@@ -39,7 +39,7 @@ export class FolderError extends QuorateError {
   }
 }
 
-/** `what`: such as `router edge-7`. */
+/** The error for a name that the folder does not contain. `what` is a role and a name, such as `router edge-7`. */
 export function notInFolder(what: string): FolderError {
   return new FolderError(
     'not-found',

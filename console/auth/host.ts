@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import * as z from 'zod';
 
 const labelPattern = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/i;
-/** Resolvers disagree on a name that ends in a number: `10.0.0.010` is 10.0.0.8 to some, and invalid to others. */
+/** Resolvers disagree on a name that ends in a number: some read `10.0.0.010` as 10.0.0.8, and others reject it. */
 const numberPattern = /^(?:\d+|0x[\da-f]*)$/i;
 
 function isHost(host: string): boolean {
@@ -19,15 +19,18 @@ export const hostSchema = z
   .refine(isHost, { error: 'is not a host name or an address, such as nats1.example.com, 10.0.0.1 or fd00::1' })
   .transform((host) => plainHost(host.toLowerCase()));
 
-/** Whether other machines can reach one host at this name or address: it is not a wildcard, multicast, or IPv6 link-local. */
+/**
+ * Whether this name or address identifies a single host to other machines, that is, it is not a wildcard, multicast or
+ * IPv6 link-local address.
+ */
 export function isUnicast(host: string): boolean {
   if (isIP(host) === 4) return !/^(?:0|22[4-9]|2[3-5]\d)\./.test(host);
   return host !== '::' && !/^(?:fe[89ab][\da-f]|ff[\da-f]{2}):/.test(host);
 }
 
 /**
- * Writes an IPv6 address in its shortest form, and one that only maps an IPv4 address (`::ffff:10.0.0.1`) as that address. TLS
- * libraries refuse the mapped form in a certificate, or do not match it.
+ * Normalises an IPv6 address to its shortest form, and an IPv4-mapped address (`::ffff:10.0.0.1`) to the IPv4 address.
+ * TLS libraries reject the mapped form in a certificate, or do not match it.
  */
 export function plainHost(host: string): string {
   if (isIP(host) !== 6) return host;

@@ -1,6 +1,7 @@
 /**
- * Takes a key from a controller as an operation of the cluster. The leader runs the checks, keeps other operations away, and
- * verifies the effect. This process revokes the key when the leader has reached that step, because only it has the signing key.
+ * Revokes a controller's key as an operation of the cluster. The leader runs the checks, blocks other operations, and
+ * verifies the effect. The revocation itself is done by this process when the operation reaches that step, because only
+ * this process has the signing key.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -23,10 +24,13 @@ import { type Applied, testedSentence } from './effect.js';
 
 const keysGate: FeatureGate = 'key-operations';
 const reportEveryMs = 100;
-/** Long enough for several elections. */
+/** Timeout of a request to the leader. It is long enough to outlast several elections. */
 const leaderMaxMs = 20_000;
 
-/** The leader's plan, or the reason why the cluster cannot run the operation. An error: it could, but no leader has answered. */
+/**
+ * Asks the leader to plan the operation. Returns the plan, or a string that explains why the cluster cannot run the
+ * operation, or an error if the cluster could run it but no leader answered.
+ */
 export async function planKeyOperation(
   access: Access,
   parameters: KeyParameters,
@@ -35,7 +39,8 @@ export async function planKeyOperation(
   const members = statuses.filter(({ state }) => state === 'member' || state === 'standalone');
   if (members.length === 0) return 'no member of a cluster answers';
   if (!members.some(({ gates }) => gates.includes(keysGate))) return `the feature ${keysGate} is not enabled yet`;
-  // With a quorum, the request waits for an election. Without one, that would only delay an emergency.
+  // If a quorum answers, the request below waits for an election. Without a quorum, waiting would only delay an
+  // emergency revocation.
   if (members.every(({ state }) => state === 'member') && !isQuorumHeard(members)) return 'too few voters answer';
   const plan = await withControllers(access, (client) => client.request('operation.plan', parameters));
   const isForbidden = plan instanceof QuorateError && plan.code === 'nats-refused';
@@ -44,17 +49,18 @@ export async function planKeyOperation(
 
 export interface KeyWork<Result extends Applied> {
   readonly parameters: KeyParameters;
-  /** User and machine, for the record. */
+  /** The user and machine that started the operation, which are stored in its record. */
   readonly origin: string;
   readonly signal: AbortSignal;
-  /** Must use the access that it is given. */
+  /** Revokes the key. It must use the `access` that is passed to it, which carries the `beforeRevoking` check. */
   readonly revoke: (access: Access) => Promise<Result>;
   readonly show: (operation: OperationView) => void;
 }
 
 /**
- * Resolves when the operation has ended. If a server may still accept the key, the operation has failed, and the result says so.
- * Resolves to an error if nothing was changed. @throws QuorateError for a failure after the revocation began
+ * Runs the operation, and resolves when it has ended. If a server may still accept the key, the operation has failed,
+ * which the result shows. If nothing was changed, the error is returned instead of thrown.
+ * @throws QuorateError for a failure after the revocation began
  */
 export async function runKeyOperation<Result extends Applied>(
   access: Access,
@@ -77,10 +83,11 @@ const interrupted: KeyReport = { state: 'failed', sentence: 'the command was int
 const isRevoking = ({ steps }: OperationView): boolean =>
   steps.some(({ step, state }) => step === revokeStepName && state === 'running');
 
-/** Resolves when the key may be revoked. */
+/** Starts the operation, and resolves when it has reached the step in which the key may be revoked. */
 async function start(client: ApiClient, work: KeyWork<Applied>): Promise<OperationView> {
   const started = await client.request('key.start', work.parameters, { signal: work.signal });
-  // An interrupted process ends soon, and other operations should not wait until the leader notices its silence.
+  // Report an interruption before this process exits, so that other operations need not wait until the leader notices
+  // that the reports have stopped.
   const operation = await follow(
     client,
     work,
@@ -92,7 +99,10 @@ async function start(client: ApiClient, work: KeyWork<Applied>): Promise<Operati
   return operation;
 }
 
-/** A process that was suspended may continue after its operation has failed, and after another voter has lost its key. */
+/**
+ * Throws unless the operation is still in its revocation step. A suspended process may resume after its operation has
+ * failed and another voter's key has been revoked.
+ */
 async function refuseIfEnded(client: ApiClient, { node }: KeyParameters, id: string): Promise<void> {
   const operation = await client.request('key.report', { id, report: working }).catch(toQuorateError);
   if (operation instanceof QuorateError) throw notStarted(node, operation);
@@ -140,7 +150,7 @@ async function finish<Result extends Applied>(
   return result;
 }
 
-/** Repeats the report until the operation has ended or reached the goal. */
+/** Sends the current report to the leader repeatedly, until the operation has ended or `isAtGoal` returns true. */
 async function follow(
   client: ApiClient,
   { show }: KeyWork<Applied>,

@@ -1,4 +1,4 @@
-/** The router's side of operator mode: it creates a key, and has the leader sign it. */
+/** The router's side of a key request in operator mode: the router creates a key, and asks the leader to sign it. */
 import { existsSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, validate } from '../../messaging/errors.js';
@@ -18,21 +18,22 @@ import { subjectsOf } from '../../messaging/subjects.js';
 export interface KeyExchange {
   readonly cluster: string;
   readonly router: string;
-  /** Made with the token or with the router's present key. */
+  /** A connection that is authenticated with the token's key or with the router's current key. */
   readonly connection: NatsConnection;
-  /** The seed of that key. */
+  /** The seed of the key that `connection` uses. */
   readonly seed: string;
-  /** How the router connects; the file is replaced. */
+  /** The router's own connection options. The file `credsFile` is replaced with the new creds. */
   readonly own: ConnectionOptions & { readonly credsFile: string };
 }
 
-/** Long enough for an election, and for a queue of routers that enrol at once. */
+/** Total time to wait for an answer. It is long enough for an election, and for many routers that enrol at once. */
 const answerMaxMs = 15_000;
 const attemptMaxMs = 2_000;
 const retryAfterMs = 500;
 
 /**
- * Returns the new public key. It can be repeated after an interruption, because the new seed is on disk before it is sent.
+ * Obtains creds for a new key, and returns the new public key. It is safe to repeat after an interruption, because the
+ * new seed is written to disk before the request is sent.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `nats-refused`
  */
 export async function obtainCreds({ cluster, router, connection, seed, own }: KeyExchange): Promise<string> {
@@ -47,7 +48,7 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
     publicKey,
     proof,
   }).catch((error: unknown) => {
-    // The key was not recorded, or has been revoked since: the next attempt needs another.
+    // The key was not recorded, or has since been revoked. Delete the seed, so that the next attempt creates a new key.
     if (error instanceof QuorateError && error.code === 'enrolment-refused') rmSync(seedFile);
     throw error;
   });
@@ -74,7 +75,7 @@ async function ask(connection: NatsConnection, subject: string, request: Enrolme
       return reply.jwt ?? '';
     } catch (error) {
       const failure = asRequestError(error, 'the new key');
-      // `version-mismatch`: somebody changed the router's entity at the same moment.
+      // Also retry on `version-mismatch`, which means that the router's entity was changed concurrently.
       if (!isRetryable(failure) && failure.code !== 'version-mismatch') throw failure;
       if (performance.now() > deadline)
         throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;

@@ -1,4 +1,7 @@
-/** Adds, replaces and revokes keys, with static keys and in operator mode. The checks for controllers come before: see the commands. */
+/**
+ * Adds, replaces and revokes keys, both with static keys and in operator mode. The commands run the safety checks for
+ * controllers before they call these functions.
+ */
 import { QuorateError } from '../../messaging/errors.js';
 import { createKeyPair } from '../../messaging/nats/nkeys.js';
 import { type Access, withControllers } from './access.js';
@@ -26,24 +29,30 @@ export interface Who extends Pick<Identity, 'name' | 'access'> {
   readonly role: ManagedRole;
 }
 
-/** In operator mode, the servers accept a signed key without being told. */
+/** The result of adding a key in operator mode, where the servers accept a signed key without any change to them. */
 export const nothingToApply: Applied = {
   reload: { done: true, sentence: 'nothing changes on the NATS servers' },
   seen: null,
   servers: [],
 };
 
-/** Loaded on demand, because the JWT library is not needed otherwise. */
+/** Loads the code for operator mode on demand, because nothing else needs the JWT library. */
 export const operatorMode = (): Promise<typeof import('./operator/index.js')> => import('./operator/index.js');
 
-/** Static keys. @throws QuorateError `already-exists`, before any seed is written. */
+/**
+ * Adds an identity with a newly created seed to a deployment with static keys.
+ * @throws QuorateError `already-exists`, before any seed is written
+ */
 export function withNewSeed(store: AuthStore, held: Deployment, who: Who, now: number): Deployment {
   const placeholder = { ...who, publicKey: '', createdAt: now };
   withIdentity(held, placeholder);
   return withIdentity(held, { ...placeholder, publicKey: store.newSeed(who.role, who.name) });
 }
 
-/** `publicKey`: a key that was made elsewhere. @throws QuorateError `already-exists` */
+/**
+ * Adds an identity. If `publicKey` is given, that key is used instead of a newly created one.
+ * @throws QuorateError `already-exists`
+ */
 export async function addKey(access: Access, who: Who, publicKey: string | undefined, now: number): Promise<Applied> {
   const { store, deployment } = access;
   const withGiven = (held: Deployment, given: string): Deployment => {
@@ -71,7 +80,7 @@ export async function addKey(access: Access, who: Who, publicKey: string | undef
   return nothingToApply;
 }
 
-/** Changes the record, and ends the keys that the identity no longer has in it. */
+/** Changes the deployment's record, and revokes the keys that the change removes from the identity. */
 async function applyChange(access: Access, who: Who, make: (held: Deployment) => Deployment, now: number) {
   if (!isOperatorMode(access.deployment)) return changeAndReload(access, make, now);
   const keysIn = ({ identities }: Deployment): readonly string[] =>
@@ -89,7 +98,10 @@ export interface Revoked extends Applied {
   readonly marked: Marked['outcome'] | QuorateError | null;
 }
 
-/** In operator mode it can be repeated, to test servers that were away. @throws QuorateError `not-found` */
+/**
+ * Revokes all keys of an identity. In operator mode it can be repeated, to test servers that were unreachable.
+ * @throws QuorateError `not-found`
+ */
 export async function revokeKeys(access: Access, who: Who, now: number): Promise<Revoked> {
   const { role, name } = who;
   const isOperator = isOperatorMode(access.deployment);
@@ -103,14 +115,16 @@ export async function revokeKeys(access: Access, who: Who, now: number): Promise
   };
   const applied = await applyChange(access, who, make, now);
   access.store.removeKey(who);
-  // Whatever the servers did: the mark exists for those that still accept the key.
+  // Mark the router as revoked whatever the outcome on the servers, because the mark is what keeps the router out where
+  // a server still accepts its key.
   const marked = role === 'router' ? await withControllers(access, (client) => markRevoked(client, name, now)) : null;
   return { ...applied, marked: marked === null || marked instanceof QuorateError ? marked : marked.outcome };
 }
 
 /**
- * Gives the identity a new key, and keeps `kept` valid beside it. Any third key ends.
- * @param publicKey a key that its owner has made; default: one is created here, and replaces the file in the folder.
+ * Gives the identity a new key. The key `kept` also stays valid, and any other key of the identity is revoked.
+ * @param publicKey a key that the identity created itself. By default, a key is created here and replaces the
+ * identity's key file in the folder.
  */
 export async function addNextKey(
   access: Access,

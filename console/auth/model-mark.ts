@@ -1,6 +1,6 @@
 /**
- * What `quorate auth` records of routers in the model. Controllers refuse a revoked router and show the reason, even if a NATS
- * server has not loaded the revocation yet.
+ * Records in the model that a router was revoked or enrolled again. Controllers reject a revoked router and show the
+ * reason, even if a NATS server has not loaded the revocation yet.
  */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -9,11 +9,11 @@ import type { Entity } from '../../messaging/schemas/model.js';
 
 export interface Marked {
   readonly outcome: 'disabled' | 'was-disabled';
-  /** As it is afterwards, when the controllers no longer sign keys for it. */
+  /** The router's entity after the change. From then on, the controllers sign no further keys for the router. */
   readonly entity: Entity;
 }
 
-/** Disables the router, and withdraws its token. */
+/** Disables the router in the model, and invalidates its token. */
 export async function markRevoked(client: ApiClient, router: string, now: number): Promise<Marked> {
   const tags = { [revokedTag]: new Date(now).toISOString() };
   const [kind, id, spec] = ['router', router, { disabled: true }] as const;

@@ -44,7 +44,7 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
   return [
     `# The NATS servers of the Quorate cluster ${cluster}: made by \`quorate auth init\`, and yours to change.`,
     '# After a change: nats-server --signal reload=PID, or systemctl reload nats-server.',
-    // A server for this machine alone listens only on the loopback address.
+    // A single server on a loopback address serves only this machine, so it listens only on that address.
     hosts.length === 1 && isLoopback(hosts[0] ?? '')
       ? `listen: ${JSON.stringify(hostAndPort(hosts[0] ?? '', port))}`
       : `port: ${port}`,
@@ -76,15 +76,16 @@ export function serverConfiguration({ cluster, hosts, port }: Deployment, folder
 }
 
 /**
- * The accounts file. The deployment has its own account, which hides its messages from other users of the servers, with one user
- * for each key.
+ * The accounts file, with one user for each key. The deployment has its own account, which isolates its messages from
+ * other users of the servers.
  */
 export function accountsConfiguration(deployment: Deployment): string {
   const users = principalsOf(deployment).map(({ key, principal }) => {
     const { publish, subscribe } = permissionsOf(deployment.cluster, principal);
     return [
       `    # ${speakerOf(principal)} ${principal.name}`,
-      // As the link of a leaf node, a key would lend its permissions to everyone who can reach that leaf.
+      // Only router keys may be used for the link of a leaf node, because a link gives its key's permissions to every
+      // client that can reach that leaf.
       `    { nkey: ${key}, ${principal.role === 'router' ? '' : `${clientsOnly}, `}permissions: {`,
       `      publish: { allow: ${listOf(publish)} }`,
       `      subscribe: { allow: ${listOf(subscribe)} }`,

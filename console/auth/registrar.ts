@@ -1,6 +1,7 @@
 /**
- * With static keys, the registrar accepts enrolments: it replaces a router's one-time token by the key that the router made. It must run where the
- * folder of `quorate auth` is, because nats-server's configuration is written there.
+ * With static keys, the registrar accepts enrolments: it replaces a router's one-time token with the key that the
+ * router created. It must run on the machine that has the folder of `quorate auth`, because nats-server's configuration
+ * is written to that folder.
  */
 import { createApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../messaging/errors.js';
@@ -24,11 +25,11 @@ export interface RegistrarOptions {
   readonly say: (sentence: string) => void;
 }
 
-/** Enrolments that may wait for their turn; further routers are told to try again. */
+/** Maximum number of queued enrolments. Further requests are rejected with `overloaded`. */
 const waitingMax = 100;
 /** Longest time until expired tokens are removed from the configuration of nats-server. */
 const tidyEveryMs = 60_000;
-/** Shortest time between two messages about refusals, because the holder of a token may send many requests. */
+/** Minimum time between two log messages about rejected enrolments, because a token's holder may send many requests. */
 const refusalSaidEveryMs = 1_000;
 
 /** Runs until `signal` is aborted. @throws QuorateError if NATS cannot be reached. */
@@ -96,7 +97,9 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   await connection.close();
 }
 
-/** Drops messages that come too soon; the next one tells how many were dropped. */
+/**
+ * Limits `say` to one message per `everyMs`. Excess messages are dropped, and the next message includes their number.
+ */
 function atMostEvery(everyMs: number, say: (sentence: string) => void): (sentence: string) => void {
   let [saidAtMs, leftOut] = [Number.NEGATIVE_INFINITY, 0];
   return (sentence) => {

@@ -1,4 +1,7 @@
-/** Static keys: makes nats-server reload its accounts. The server then closes the connections of revoked keys at once. */
+/**
+ * Makes nats-server reload its accounts in a deployment with static keys. The server then immediately closes the
+ * connections of revoked keys.
+ */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -17,10 +20,13 @@ import type { AuthStore } from './store.js';
 const commandMaxMs = 60_000;
 const effectMaxMs = 10_000;
 const effectPollMs = 50;
-/** A server may close a connection that arrives while it reloads, or let it hang. It counts as away only after this time. */
+/**
+ * A server counts as `away` only after this time, because it may close or stall a connection that arrives during a
+ * reload.
+ */
 const awayAfterMs = 2_000;
 
-/** Whether a reload reaches every server without somebody's help. */
+/** Whether a reload reaches every server without manual steps. */
 export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {
   return reloadCommand !== null || (hosts.length === 1 && pidOf(join(store.natsFolder, fileNames.pid)) !== null);
 }
@@ -29,8 +35,9 @@ export const reloadCommandRemedy =
   'To have this done after each change, see `quorate auth set --help`. In operator mode nothing is copied: docs/security.md.';
 
 /**
- * Changes the record, reloads the servers, and tests each. The seed of a revoked key is often not here, so the test uses a key
- * without permissions that only the new accounts contain: a server that accepts it has loaded them.
+ * Changes the record, reloads the servers, and tests each server. The seed of a revoked key is often not in this
+ * folder, so the test uses a probe: a key without permissions that only the new accounts file contains. A server that
+ * accepts the probe has loaded that file.
  */
 export async function changeAndReload(
   access: Access,
@@ -46,7 +53,7 @@ export async function changeAndReload(
     await access.beforeRevoking?.();
     const made = withoutExpired(make(held), now);
     const [lastSeed = '', hash] = existsSync(probeFile) ? readTextFile(probeFile).split('\n') : [];
-    // Keep the probe of unchanged accounts, so that a copy by hand can be tested afterwards.
+    // If the accounts are unchanged, reuse the probe, so that a file that was copied by hand can be tested afterwards.
     isUnchanged = hash === hashOfAccounts(made);
     seed = isUnchanged ? lastSeed : createKeyPair().seed;
     if (isUnchanged) return made;
@@ -70,7 +77,8 @@ export async function changeAndReload(
       const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
       if (!has('outdated') && !has('away')) return { reload: done.done ? done : copiedByHand, seen: true, servers };
       if (!done.done) return { reload: done, seen: null, servers };
-      // A signal reaches only the server of this machine.
+      // Once one server has the change, wait for the others only if the reload reaches them all. A signal reaches only
+      // the server on this machine.
       const mayFollow = has('outdated') || attempt < awayAttemptsMin || performance.now() - beganAt < awayAfterMs;
       if (has('applied') && !(isComplete && mayFollow)) return { reload: done, seen: null, servers };
       // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
@@ -88,7 +96,7 @@ const copiedByHand: Reload = { done: true, sentence: 'the accounts were copied b
 
 const states = { accepted: 'applied', refused: 'outdated', away: 'away' } as const;
 
-/** The probes of the last changes stay, because other commands may still be testing them. */
+/** Adds a probe key. The probes of recent changes are kept, because other commands may still be testing with them. */
 function withProbe(deployment: Deployment, publicKey: string): Deployment {
   return { ...deployment, probeKeys: [...(deployment.probeKeys ?? []), publicKey].slice(-probesMax) };
 }
@@ -118,7 +126,10 @@ export async function reload(
   return { done: true, sentence: `nats-server (process ${pid}) has reloaded it${others}` };
 }
 
-/** Null if the file has no process id, or the id now belongs to another program. */
+/**
+ * Reads the process id of nats-server from a file. Returns null if there is none, or if the id now belongs to another
+ * program.
+ */
 function pidOf(path: string): number | null {
   try {
     const pid = Number(readFileSync(path, 'utf8').trim());

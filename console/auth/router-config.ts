@@ -13,7 +13,8 @@ export function routerFilesIn(directory: string) {
 }
 
 /**
- * The config file of the router that is enrolled in `directory`. Of an existing file, only the connection and the id change.
+ * Returns the text of the config file for the router that is enrolled in `directory`. If the file exists, only the
+ * connection settings and the router's id are changed.
  * @throws QuorateError `invalid-config`
  */
 export function routerConfig(token: EnrolmentToken, directory: string, path: string, present: string | null): string {

@@ -29,7 +29,9 @@ const lockMaxMs = 10_000;
 const lockPollMs = 20;
 
 export interface NewDeployment extends Pick<Deployment, 'cluster' | 'hosts' | 'port' | 'reloadCommand'> {
-  /** Path of the folder `nats/` on the hosts; null: the path where it is created. */
+  /**
+   * The path at which the folder `nats/` will be installed on the hosts. Null means the path at which it is created.
+   */
   readonly natsFolder: string | null;
   readonly now: number;
 }
@@ -151,7 +153,7 @@ export class AuthStore {
     }
   }
 
-  /** For a new deployment; afterwards use `change`. */
+  /** Writes the record without taking the lock. Use it only for a new deployment, and `change` afterwards. */
   save(deployment: Deployment): void {
     this.write(this.#recordFile, `${JSON.stringify(deployment, null, 2)}\n`);
     if (isOperatorMode(deployment)) return;
@@ -166,7 +168,10 @@ export class AuthStore {
     return join(this.directory, 'ca.key');
   }
 
-  /** Replaces a file, which only its owner can read, and creates its folders. @throws QuorateError `invalid-config` */
+  /**
+   * Writes a file that only its owner can read, creating parent folders as needed. @throws QuorateError
+   * `invalid-config`
+   */
   write(path: string, text: string): void {
     try {
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -176,7 +181,7 @@ export class AuthStore {
     }
   }
 
-  /** Connections read keys only from files. */
+  /** Runs `work` with `text` in a temporary file. This is needed because connections read keys only from files. */
   async withTemporaryFile<T>(text: string, work: (path: string) => Promise<T>): Promise<T> {
     const path = join(this.directory, `probe-${randomUUID()}`);
     this.write(path, `${text}\n`);
@@ -226,7 +231,10 @@ function unwritable(path: string, error: unknown): QuorateError {
   });
 }
 
-/** Whether the process that holds the lock has ended. A young file may still be without its process id. */
+/**
+ * Whether the process that holds the lock has exited. A lock file that was just created may not contain the process id
+ * yet.
+ */
 function isLeftBehind(path: string): boolean {
   try {
     const pid = Number(readFileSync(path, 'utf8'));

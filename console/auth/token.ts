@@ -1,6 +1,6 @@
 /**
- * A one-time token contains everything that a router needs to reach NATS, and a key for that purpose only. Anyone who
- * has the token can enrol in the router's place until it is used, so it must be handed over like a password.
+ * A one-time token contains everything that a router needs to reach NATS, and a key that is valid only for enrolment.
+ * Until the token is used, anyone who has it can enrol as that router, so it must be handled like a password.
  */
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
@@ -10,7 +10,7 @@ const tokenSchema = z.object({
   cluster: identifierSchema,
   router: identifierSchema,
   servers: z.array(z.string().max(512)).min(1).max(32),
-  /** These servers expect the TLS handshake before their greeting. */
+  /** Whether the servers expect the TLS handshake before they send their INFO greeting. */
   tlsFirst: z.boolean().optional(),
   seed: z.string().max(128),
   /** Only in operator mode. */
@@ -22,7 +22,7 @@ const tokenSchema = z.object({
 });
 export type EnrolmentToken = z.infer<typeof tokenSchema>;
 
-/** Identifies tokens, also for tools that search for leaked secrets. */
+/** The prefixes make tokens recognisable, including to secret scanners. */
 const prefixes = { static: 'quorate-enrol-1.', operator: 'quorate-enrol-2.' } as const;
 
 export function encodeToken(token: EnrolmentToken): string {
@@ -30,7 +30,7 @@ export function encodeToken(token: EnrolmentToken): string {
   return prefix + Buffer.from(JSON.stringify(token)).toString('base64url');
 }
 
-/** @throws QuorateError `invalid-request` if the text is not a token. The error does not repeat the text. */
+/** @throws QuorateError `invalid-request` if the text is not a token. The error does not include the text. */
 export function decodeToken(text: string): EnrolmentToken {
   const given = text.trim();
   const prefix = Object.values(prefixes).find((each) => given.startsWith(each));

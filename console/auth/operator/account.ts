@@ -5,20 +5,26 @@ import { type Speaker, templateOf } from '../../../messaging/nats/permissions.js
 import { speakers } from './signing-keys.js';
 
 export interface AccountState {
-  /** Seconds since 1970. Of two JWTs, the servers keep the later one. */
+  /** Seconds since 1970. Given two JWTs of an account, the servers keep the one that was issued later. */
   readonly issuedAt: number;
   readonly signingKeys: readonly (SigningKey | string)[];
   /** For each revoked key, the time up to which its JWTs are invalid, in seconds since 1970. */
   readonly revocations: Readonly<Record<string, number>>;
 }
 
-/** Without limits, an account refuses every connection. */
+/** These limits must be set explicitly, because an account without limits rejects every connection. */
 export const unlimited = { conn: -1, leaf: -1, subs: -1, data: -1, payload: -1, imports: -1, exports: -1 } as const;
 
-/** Clients only. As the link of a leaf node, a key would lend its permissions to everyone who can reach that leaf. */
+/**
+ * The connection types of ordinary clients. Leaf connections are excluded, because the link of a leaf node gives its
+ * key's permissions to every client that can reach that leaf.
+ */
 export const clientConnections = ['STANDARD', 'WEBSOCKET'] as const;
 
-/** It has no `resp` permission, with which a client could publish on any subject that it is given as a reply subject. */
+/**
+ * A signing key that is scoped to the permissions of one role. The scope has no `resp` permission, because that would
+ * let a client publish on any subject that it receives as a reply subject.
+ */
 export function scopeOf(cluster: string, speaker: Speaker, key: string): SigningKey {
   const { publish, subscribe } = templateOf(cluster, speaker);
   const template = {
@@ -57,15 +63,23 @@ export function readAccount(jwt: string): AccountState & { readonly issuer: stri
   };
 }
 
-/** A revocation ends only the JWTs that were issued before its time. This time, in the year 9999, ends the key. */
+/**
+ * A revocation invalidates only the JWTs that were issued before its time. This time is in the year 9999, so it revokes
+ * the key permanently.
+ */
 const forever = 253_402_300_799;
-/** Marks the key with which a push is tested. Its seed is deleted afterwards, so the next push drops it. */
+/**
+ * The revocation time that marks a probe key, with which a push is tested. The probe's seed is discarded after the
+ * test, so the next push drops this revocation.
+ */
 const probeMark = forever - 1;
 
-/** With more, the account's JWT no longer fits into a message of 1 MB. */
+/** With more revocations than this, the account's JWT no longer fits into a message of 1 MB. */
 export const revocationsMax = 10_000;
 
-/** The revocations of all these JWTs, and the new keys, so that no push takes back what another has revoked. */
+/**
+ * Merges the revocations of all these JWTs and adds `keys`, so that a push never undoes a revocation by another push.
+ */
 export function mergeRevocations(
   accounts: readonly Pick<AccountState, 'revocations'>[],
   keys: readonly string[],
@@ -80,7 +94,7 @@ export function mergeRevocations(
   return Object.fromEntries(merged);
 }
 
-/** The same signing keys, with the permissions of this version. */
+/** Returns the same signing keys, with the permissions that this software version defines for their roles. */
 export function withPresentScopes(cluster: string, keys: AccountState['signingKeys']): AccountState['signingKeys'] {
   return keys.map((each) => {
     const speaker = typeof each === 'string' ? undefined : speakers.find((name) => name === each.role);

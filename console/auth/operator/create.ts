@@ -23,7 +23,7 @@ export interface NewOperatorDeployment {
   readonly cluster: string;
   readonly hosts: readonly string[];
   readonly port?: number | undefined;
-  /** For connections between the NATS servers. */
+  /** Port for connections between the NATS servers. */
   readonly clusterPort?: number | undefined;
   readonly leafPort?: number | undefined;
   /** See `Trust`. */
@@ -105,7 +105,10 @@ async function createSystemUser(store: AuthStore, { systemAccount }: Pick<Trust,
   store.write(store.credsFile(systemUser), formatCreds({ jwt, seed }));
 }
 
-/** Changes only the record: a new server connects to the others by itself. @throws QuorateError `invalid-config` */
+/**
+ * Sets the list of hosts. Only the record changes, because a new server connects to the existing servers automatically.
+ * @throws QuorateError `invalid-config`
+ */
 export function setHosts(store: AuthStore, hosts: readonly string[], now: number): Promise<Deployment> {
   return store.change(now, (held) => ({
     ...inOperatorMode(held, 'a change of hosts without a change on the others'),

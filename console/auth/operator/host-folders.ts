@@ -12,8 +12,9 @@ export function hostFolder(store: AuthStore, host: string): string {
 }
 
 /**
- * Writes a new certificate into the folder of each host and leaf node, and the whole folder for a host that has none. Returns
- * these folders. A planned deployment has no folders for hosts: its bundles get a certificate whenever they are written.
+ * Writes a new certificate into the folder of each host and leaf node, and returns these folders. If a host has no
+ * folder yet, the whole folder is written. A deployment made by `quorate deploy plan` has no host folders, because its
+ * bundles get a new certificate whenever they are written.
  */
 export function renewCertificates(store: AuthStore, now: number): readonly string[] {
   const { cluster, hosts, trust, leaves = [] } = inOperatorMode(store.read(), 'a certificate for each host');

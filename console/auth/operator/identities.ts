@@ -1,4 +1,4 @@
-/** Issues the creds of controllers, operators and routers. No NATS server needs to hear of them. */
+/** Issues the creds of controllers, operators and routers. This requires no change on the NATS servers. */
 
 import { existsSync } from 'node:fs';
 import { validate } from '../../../messaging/errors.js';
@@ -46,7 +46,10 @@ export async function issueCreds(store: AuthStore, deployment: OperatorDeploymen
   return publicKey;
 }
 
-/** Returns the path of the creds file. @throws QuorateError `already-exists`, `invalid-request` */
+/**
+ * Adds an identity with a new key, and returns the path of its creds file.
+ * @throws QuorateError `already-exists`, `invalid-request`
+ */
 export async function addIdentity(
   store: AuthStore,
   who: Who & { readonly role: ManagedRole },
@@ -55,7 +58,7 @@ export async function addIdentity(
   validate(nameSchemaOf(who.role), who.name, 'invalid-request', `the name of the ${who.role}`);
   await store.change(now, async (held) => {
     const identity = { role: who.role, name: who.name, access: who.access, publicKey: '', createdAt: now };
-    // Throws if the name is taken, before its creds are replaced.
+    // This call throws if the name is taken, before the creds file of the existing identity is overwritten.
     withIdentity(held, identity);
     const publicKey = await issueCreds(store, inOperatorMode(held, 'a creds file'), who);
     return withIdentity(held, { ...identity, publicKey });

@@ -1,7 +1,8 @@
 /**
- * Deployments in NATS's operator mode. The NATS servers trust one operator, and hold no list of users: a user is a JWT, signed
- * by the signing key of its role, whose scope in the account holds the permissions. Adding a user therefore needs no server.
- * Only a revocation does: it is a new JWT of the account, which is pushed to the servers over NATS (`push.ts`).
+ * Deployments in NATS's operator mode. The NATS servers trust one operator, and have no list of users. A user is a JWT
+ * that is signed by the signing key of its role, and the account defines the permissions of each signing key. A user
+ * can therefore be added without contacting a server. Only a revocation involves the servers: it is a new JWT of the
+ * account, which is pushed to them over NATS (`push.ts`).
  */
 export { isOperatorMode } from '../deployment.js';
 export { readAccount } from './account.js';

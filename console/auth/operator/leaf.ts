@@ -1,7 +1,7 @@
 /**
- * Leaf nodes. The cluster's servers cannot see the clients of a leaf: they know only its link. So the link's JWT allows just the
- * subjects of the leaf's routers, whatever the leaf's own configuration says. The leaf checks the routers' JWTs itself, and hears
- * revocations through a second link that can do nothing else.
+ * Leaf nodes. The cluster's NATS servers cannot see the clients of a leaf, only its link. The link's JWT therefore
+ * allows only the subjects of the leaf's routers, regardless of the leaf's own configuration. The leaf verifies the
+ * routers' JWTs itself, and receives revocations through a second link that has no other permissions.
  */
 import { join } from 'node:path';
 import { encodeUser } from '@nats-io/jwt';
@@ -18,11 +18,14 @@ import { certificateFiles, controlLineBytesMax, indented, listenLine, trustLines
 import { signingSeed } from './signing-keys.js';
 import { leafServerName, pushInbox, updateSubject } from './system.js';
 
-/** The link's JWT must fit into one line of the protocol: see `max_control_line` of the cluster's servers. */
+/**
+ * The number of routers is limited because the link's JWT must fit into one line of the NATS protocol. See
+ * `max_control_line` of the cluster's servers.
+ */
 export const leafRoutersMax = 32;
 
 export interface NewLeaf extends Pick<Leaf, 'name' | 'host' | 'port' | 'routers'> {
-  /** Where its folder will be. */
+  /** The path at which the leaf's folder will be installed on its host. */
   readonly folder: string;
   readonly stateFolder: string;
 }

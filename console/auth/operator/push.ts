@@ -1,6 +1,6 @@
 /**
- * Revokes keys: looks up the account's JWT on the servers, adds the keys, pushes it, and tests each server. A server's answer to
- * a push proves nothing, because it also stores a JWT that it will never use.
+ * Revokes keys: fetches the account's JWT from the servers, adds the keys to its revocations, pushes it, and tests each
+ * server. The test is needed because a server acknowledges and stores a pushed JWT even if it will never use it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -24,22 +24,32 @@ import { signingSeed } from './signing-keys.js';
 import { connectSystem, leafServerName, lookUp, send } from './system.js';
 
 export interface Push {
-  /** Changes the record, and names the keys to revoke. If it throws, nothing is changed. */
+  /** Returns the changed record and the keys to revoke. If it throws, nothing is changed. */
   readonly change: (held: OperatorDeployment) => { readonly deployment: Deployment; readonly keys: readonly string[] };
-  /** The keys are links of leaf nodes, which only the cluster's servers accept. Any other key works at every leaf node too. */
+  /**
+   * Whether the keys belong to links of leaf nodes. Only the cluster's servers accept such keys, so the leaf nodes are
+   * not tested. Any other key is also accepted by every leaf node.
+   */
   readonly revokesLinks?: boolean;
-  /** Also brings the permissions of the roles up to date. The servers then disconnect all clients of a changed role once. */
+  /**
+   * Whether to also update the permissions of the roles. The servers then disconnect all clients of a changed role
+   * once.
+   */
   readonly renewsScopes?: boolean;
 }
 
-/** A push waits this long for its own clock to pass the time of the JWT before it. */
+/** Maximum time that a push waits for the local clock to pass the issue time of the previous JWT. */
 const clockBehindMaxMs = 5_000;
 
-/** The revocations are saved in the folder even if no server is reached, and every later push contains them. */
+/**
+ * Signs a new JWT of the account, pushes it, and tests the servers. The revocations are saved in the folder even if no
+ * server is reached, and every later push contains them.
+ */
 export async function push(access: Access, wanted: Push, now: number): Promise<Applied> {
   const { store, servers } = access;
   const { trust } = inOperatorMode(access.deployment, 'a push');
-  // Connect to each server, so that one that hangs delays no other, and one without routes gets the push too.
+  // Connect to each server separately, so that a hanging server does not delay the others, and so that a server without
+  // routes also receives the push.
   const connecting = servers.map((server) => connectSystem(access, [server]));
   const connections = Promise.all(connecting.map((each) => each.catch(() => null)));
   try {
@@ -59,7 +69,7 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
     const tested = await Promise.all(
       servers.map(async (server, at) => testServer(pushed, server, (await connecting[at]?.catch(() => null)) ?? null)),
     );
-    // Several addresses may lead to one server, which must not stand in for the others.
+    // Several addresses may lead to the same server. Count it only once, so that it does not hide an untested server.
     const names = tested.map(({ name }) => name);
     const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);
     const addresses = distinct.map(({ server }) => server);
@@ -70,7 +80,10 @@ export async function push(access: Access, wanted: Push, now: number): Promise<A
   }
 }
 
-/** Leaf nodes and controllers get to see these keys, so they have the role of a token, and no router's entity names them. */
+/**
+ * Creates the creds with which a push is tested. Leaf nodes and controllers can see these keys, so the keys only have
+ * the role of an enrolment token, and are not recorded in any router's entity.
+ */
 async function trialCreds({ store, deployment }: Access, { publicKey, seed }: KeyPair): Promise<string> {
   const signer = { account: inOperatorMode(deployment, 'a push').trust.account, seed: signingSeed(store, 'enrolment') };
   return formatCreds({ jwt: await signScopedUser({ name: 'trial', publicKey }, signer), seed });
@@ -118,7 +131,10 @@ function readIfOurs(jwt: string, own: ReturnType<typeof readAccount>): readonly 
   }
 }
 
-/** Servers compare JWTs by their second. With the same or an earlier one, a server that was away would undo the push. */
+/**
+ * Waits until a new JWT would be issued in a later second than `issuedAt`. Servers compare JWTs by their issue time in
+ * seconds. If the new JWT were not later, a server that missed the push would undo it on its return.
+ */
 async function untilLaterThan(issuedAt: number): Promise<void> {
   const waitMs = (): number => (issuedAt + 1) * 1_000 - Date.now();
   if (waitMs() > clockBehindMaxMs)

@@ -1,4 +1,7 @@
-/** The keys of routers in operator mode. The controllers sign them, so the model knows them and this folder does not. */
+/**
+ * The keys of routers in operator mode. The controllers sign these keys, so they are recorded in the model and not in
+ * the folder.
+ */
 import { QuorateError } from '../../../messaging/errors.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
@@ -22,8 +25,8 @@ import { signingSeed } from './signing-keys.js';
 import { connectedKeys } from './system.js';
 
 /**
- * Creates a token, and records it in the router's entity, where it replaces an earlier one.
- * @throws QuorateError `already-exists` if the router has a valid key, or the error of reaching the leader.
+ * Creates a token, and records it in the router's entity, where it replaces any earlier token.
+ * @throws QuorateError `already-exists` if the router has a valid key, or the error of the request to the leader
  */
 export async function issueToken(
   access: Access,
@@ -51,17 +54,17 @@ export async function issueToken(
 }
 
 export interface RevokedRouter extends Applied {
-  /** The result of disabling it in the model. */
+  /** The result of disabling the router in the model. */
   readonly marked: Marked['outcome'] | QuorateError;
 }
 
-/** Can be repeated. @throws QuorateError `not-found` */
+/** Disables the router and revokes all its keys. It is safe to repeat. @throws QuorateError `not-found` */
 export async function revokeRouter(access: Access, router: string, now: number): Promise<RevokedRouter> {
   const { deployment, store } = access;
   const isInFolder = [...deployment.identities, ...deployment.revoked].some(
     ({ role, name }) => role === 'router' && name === router,
   );
-  // Disable it first, so that it cannot obtain another key between reading its keys and revoking them.
+  // Disable the router first, so that it cannot obtain another key after its keys are read and before they are revoked.
   const marked = await withControllers(access, async (client) => {
     const isKnown = isInFolder || (await routerEntity(client, router)) !== null;
     return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
@@ -71,7 +74,7 @@ export async function revokeRouter(access: Access, router: string, now: number):
     push(access, { change: (held) => withoutRouter(held, router, signed, now) }, now);
   const applied = await revoke(marked instanceof QuorateError ? [] : keysOfRouter(marked.entity));
   store.removeKey({ role: 'router', name: router });
-  // The model lacks a key after a restore of an older snapshot, or if its tag was deleted.
+  // The model may be missing a key that is in use, after an older snapshot was restored or the key's tag was deleted.
   const stray = await strayKeys(access, router);
   const last = stray.length === 0 ? applied : await revoke(stray);
   return { ...last, marked: marked instanceof QuorateError ? marked : marked.outcome };
@@ -96,18 +99,27 @@ function withoutRouter(held: Deployment, name: string, signed: readonly string[]
   };
 }
 
-/** Anybody who may change the model can write a tag, and a controller may have a router's name. Neither must lose its key so. */
+/**
+ * Keeps only well-formed keys that do not belong to an identity or a leaf node in the folder. Any client with write
+ * access to the model can put any key into a router's tag, and a controller may have the same name as a router. Neither
+ * case must cause another identity's key to be revoked.
+ */
 function ofRouters({ identities, leaves = [] }: Deployment, keys: readonly string[]): readonly string[] {
   const others = new Set([...identities.flatMap(keysOf), ...leaves.map(({ linkKey }) => linkKey)]);
   return keys.filter((key) => /^U[A-Z2-7]{55}$/.test(key) && !others.has(key));
 }
 
 export interface Synchronised extends Applied {
-  /** Number of keys that routers had replaced, and that are revoked now; the error if the model could not be read. */
+  /**
+   * The number of keys that routers had replaced and that are now revoked, or the error if the model could not be read.
+   */
   readonly replaced: number | QuorateError;
 }
 
-/** Pushes the account as this folder has it, with the present permissions, and revokes the keys that routers have replaced. */
+/**
+ * Pushes the folder's version of the account with up-to-date permissions, and revokes the keys that routers have
+ * replaced.
+ */
 export async function synchronise(access: Access, now: number): Promise<Synchronised> {
   const found = await withControllers(access, (client) => allOfKind(client, 'router'));
   const routers = found instanceof QuorateError ? [] : found.filter((each) => replacedKeysOf(each).length > 0);
@@ -117,7 +129,10 @@ export async function synchronise(access: Access, now: number): Promise<Synchron
   return { ...applied, replaced: found instanceof QuorateError ? found : keys.length };
 }
 
-/** A router that has changed since keeps its list, and the next push takes it. */
+/**
+ * Clears the routers' lists of replaced keys. If a router's entity has changed since it was read, its list is kept for
+ * the next push.
+ */
 async function forgetReplaced(access: Access, routers: readonly Entity[]): Promise<void> {
   const patch = { tags: { [replacedKeysTag]: null } };
   await withControllers(access, async (client) => {

@@ -1,4 +1,6 @@
-/** The files of one NATS server in operator mode. They name no user, and other hosts only as first contacts. */
+/**
+ * The files of one NATS server in operator mode. They list no users, and list the other hosts only as initial routes.
+ */
 import { join } from 'node:path';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { makeServerCertificate } from '../certificate.js';
@@ -11,29 +13,33 @@ import { accountName } from './account.js';
 export interface FileText {
   readonly name: string;
   readonly text: string;
-  /** Only the process that needs it may read it. */
+  /** Whether the file must be readable only by the process that needs it. */
   readonly secret: boolean;
 }
 
 export interface NatsHost {
-  /** Its name or address, as clients and the other servers reach it. */
+  /** The name or address at which clients and the other servers reach this server. */
   readonly host: string;
   /** `server_name`, which must be unique; default: the host. A `$VARIABLE` is read from the server's environment. */
   readonly name?: string;
-  /** Where `files` will be; it may be read-only. */
+  /** The folder in which `files` will be installed. It may be read-only. */
   readonly folder: string;
-  /** Where the server writes. It must outlast restarts, because it holds the revocations. */
+  /** The folder to which the server writes. It must survive restarts, because it contains the revocations. */
   readonly stateFolder: string;
-  /** Default: in the state folder. Null: none. */
+  /** Path of the pid file, by default in the state folder. If it is null, no pid file is written. */
   readonly pidFile?: string | null;
   /** Further names and addresses for the certificate. */
   readonly alsoNamed?: readonly string[];
   /**
-   * Puts the account into the configuration, for hosts whose state folder cannot be prepared. A server that has lost that folder
-   * then accepts keys that were revoked since, until it has heard the other servers.
+   * Whether to embed the account's JWT in the configuration, for hosts whose state folder cannot be populated in
+   * advance. If such a server loses its state folder, it accepts keys that were revoked after the configuration was
+   * written, until it has synchronised with the other servers.
    */
   readonly preloadAccount?: boolean;
-  /** `HOST:PORT` or a `$VARIABLE`, at which other servers reach this one. Default: the host. False: the address that they see. */
+  /**
+   * The address at which other servers reach this server, as `HOST:PORT` or a `$VARIABLE`. It defaults to the host. If
+   * it is false, nothing is advertised, and the other servers use the address that they observe.
+   */
   readonly advertise?: string | false;
   /** Further lines of the configuration. */
   readonly extra?: readonly string[];
@@ -44,13 +50,21 @@ const tunnelNames = ['localhost', '127.0.0.1'];
 
 export const resolverFolderName = 'resolver';
 
-/** A server that was away accepts revoked keys until it compares its accounts with the others'. */
+/**
+ * How often a server compares its accounts with those of the other servers. A server that missed a push accepts revoked
+ * keys until the next comparison.
+ */
 const compareAccountsEvery = '2s';
 
-/** The JWT of a leaf's link lists the subjects of all its routers, and travels in one line of the protocol. */
+/**
+ * The JWT of a leaf's link lists the subjects of all its routers, and is sent in a single line of the NATS protocol.
+ */
 export const controlLineBytesMax = 64 * 1024;
 
-/** `state` belongs into the state folder, unless such a file is there already: that one may hold newer revocations. */
+/**
+ * Returns the configuration files of one server, and the files for its state folder. A file of `state` must not
+ * overwrite an existing file, which may contain newer revocations.
+ */
 export function natsHostFiles(
   store: AuthStore,
   given: NatsHost,
@@ -86,7 +100,8 @@ export function certificateFiles(
 function hostConfiguration({ cluster, hosts, port, trust }: OperatorDeployment, server: NatsHost): string {
   const { host, folder, stateFolder, pidFile = `${stateFolder}/${fileNames.pid}` } = server;
   const { advertise = hostAndPort(host, trust.clusterPort) } = server;
-  // Otherwise the server advertises the addresses of all its interfaces, which its certificate does not name.
+  // Client and leaf addresses are advertised explicitly, because by default the server advertises the addresses of all
+  // its interfaces, which are not in its certificate.
   const isReachedAsHost = server.advertise === undefined;
   return [
     `# The NATS server on ${host} of the Quorate cluster ${cluster}. Adding or revoking a key does not change this file.`,
@@ -141,7 +156,7 @@ export function trustLines(trust: Trust, stateFolder: string, preloadAccount: bo
   ];
 }
 
-/** A server for this machine alone listens only on its loopback address. */
+/** A server on a loopback address serves only this machine, so it listens only on that address. */
 export function listenLine(host: string, port: number): string {
   return isLoopback(host) ? `listen: ${JSON.stringify(hostAndPort(host, port))}` : `port: ${port}`;
 }

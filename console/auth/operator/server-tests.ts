@@ -12,20 +12,21 @@ import { jwtsInUse, leafServerName, send } from './system.js';
 
 export interface Pushed {
   readonly access: Access;
-  /** With the JWT that was pushed. */
+  /** The deployment's record, including the JWT that was pushed. */
   readonly deployment: OperatorDeployment;
   readonly keys: TrialKeys;
 }
 
 const effectMaxMs = 3_000;
 const effectPollMs = 50;
-/** A controller waits for two connections to each server. */
+/** Timeout of a test that a controller runs. The controller waits for two connections to each server. */
 const controllerTrialMaxMs = 6_000;
 const controllerTrialApartMs = 250;
 
 /**
- * `connection`: to this address, in the system account; null if that has failed. Behind a load balancer, the test may reach another
- * server than that connection, so the result has the name of the server that it is about.
+ * Tests the server at one address. `connection` is a connection to that address in the system account, or null if
+ * connecting failed. Behind a load balancer, the test may reach a different server than `connection` did, so the result
+ * includes the name of the server that was tested.
  */
 export async function testServer(
   { access, deployment, keys }: Pushed,
@@ -45,7 +46,10 @@ export async function testServer(
   }
 }
 
-/** The port of a leaf node is often closed to this machine. `confirming` names the servers that have received the push. */
+/**
+ * Tests a leaf node. Its port is often unreachable from this machine, so the result also depends on `confirming`, which
+ * lists the servers that have confirmed the push.
+ */
 export async function testLeaf(
   { access, keys }: Pushed,
   leaf: Leaf,
@@ -53,13 +57,14 @@ export async function testLeaf(
 ): Promise<ServerEffect> {
   const server = leafLabel(leaf.name);
   const [address = ''] = serversOf({ hosts: [leaf.host], port: leaf.port });
-  // A generated leaf node greets before the handshake, whatever the cluster's servers do.
+  // A generated leaf node always sends its greeting before the TLS handshake, regardless of the cluster's servers.
   const options = commonOptions({ ...access, tlsFirst: false });
   const isConfirmed = (await confirming).includes(leafServerName(leaf.name));
   const deadline = performance.now() + effectMaxMs;
   for (;;) {
     const { state, name } = await tryRevocation(address, keys, options);
-    // From here, the address may lead to another server, as when two sites use the same private network.
+    // From this machine, the address may lead to a different server, for example if two sites use the same private
+    // network.
     const isThisLeaf = name === leafServerName(leaf.name);
     if (state === 'applied' && isThisLeaf) return { server, state };
     if (!isConfirmed) return { server, state: 'away' };
@@ -69,8 +74,8 @@ export async function testLeaf(
 }
 
 /**
- * Through a tunnel or a load balancer, this machine tests only some servers. The others are asked which JWT they use, and a controller then tests
- * them.
+ * Tests the servers that this machine did not reach directly, as happens through a tunnel or a load balancer. These
+ * servers are asked which JWT they use, and a controller then tests them.
  */
 export async function testOthers(
   pushed: Pushed,
@@ -98,8 +103,9 @@ export async function testOthers(
 }
 
 /**
- * Counting servers is not enough, because that of a former host may still run. A server is named after its host; in Kubernetes,
- * after its pod, which is the first part of the host's name.
+ * Returns the hosts that have no server among `names`. Counting the servers is not enough, because the server of a
+ * former host may still be running. A server is named after its host, or in Kubernetes after its pod, which is the
+ * first label of the host name.
  */
 function withoutServers(hosts: readonly string[], names: readonly string[]): readonly string[] {
   return hosts.filter((host) => !names.some((name) => name === plainHost(host) || host.startsWith(`${name}.`)));
@@ -127,7 +133,10 @@ async function askOthers(
   }
 }
 
-/** For each server that a controller has reached, whether it refuses the revoked key. Each attempt may go to another controller. */
+/**
+ * Asks a controller to test the servers. Returns, for each server that was reached, whether it rejects the revoked key.
+ * Each attempt may be handled by a different controller.
+ */
 async function haveTested({ access, keys }: Pushed, names: readonly string[]): Promise<ReadonlyMap<string, boolean>> {
   const refuses = new Map<string, boolean>();
   const options = { attemptMs: controllerTrialMaxMs, timeoutMs: controllerTrialMaxMs, retry: false };

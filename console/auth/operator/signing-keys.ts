@@ -1,4 +1,4 @@
-/** The signing keys in the folder `signing/`. Whoever holds one can create users of its role, and of no other. */
+/** The signing keys in the folder `signing/`. Each key can create users of its own role only. */
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
@@ -22,7 +22,7 @@ export function signingKeyFile(store: AuthStore, name: SigningKeyName): string {
   return join(store.directory, 'signing', `${name}.seed`);
 }
 
-/** Returns the public key. */
+/** Creates and stores a signing key, and returns its public key. */
 export function createSigningKey(store: AuthStore, name: SigningKeyName): string {
   const { seed, publicKey } = createKeyPair(name === 'operator' ? 'operator' : 'account');
   store.write(signingKeyFile(store, name), `${seed}\n`);

@@ -11,7 +11,7 @@ import { systemUser } from './create.js';
 export const updateSubject = '$SYS.REQ.CLAIMS.UPDATE';
 
 const answersMaxMs = 1_000;
-/** Servers of one cluster answer within this time of each other. */
+/** The servers of one cluster are expected to answer within this time of each other. */
 const answersApartMs = 50;
 const confirmationsMaxMs = 3_000;
 
@@ -35,7 +35,7 @@ async function gather(connection: NatsConnection, subject: string, body: string)
     const options = { strategy: 'stall', stall: answersApartMs, maxWait: answersMaxMs } as const;
     for await (const message of await connection.requestMany(subject, body, options)) all.push(message);
   } catch {
-    // The servers are tested afterwards.
+    // Ignore the error, because the servers are tested afterwards.
   }
   return all;
 }
@@ -51,7 +51,10 @@ const loadedSchema = z.object({
   data: z.object({ jwt: z.string() }).nullish(),
 });
 
-/** The JWT of the account that each server has in use, by the server's name. Null until it has had a client of the account. */
+/**
+ * The JWT of the account that each server is using, by server name. It is null for a server that has not had a client
+ * of the account yet.
+ */
 export async function jwtsInUse(
   connection: NatsConnection,
   { account }: Trust,
@@ -76,7 +79,7 @@ export async function send(
       if (missing.size === 0) break;
     }
   } catch {
-    // Each server that lacks the JWT gets it again in its test.
+    // Ignore the error, because a server that lacks the JWT is sent it again during its test.
   }
   return names.filter((name) => !missing.has(name));
 }
@@ -101,7 +104,7 @@ export async function connectedKeys(access: Access, name: string): Promise<reado
       const answers = await gather(connection, `$SYS.REQ.ACCOUNT.${account}.CONNZ`, body);
       const pages = answers.flatMap((answer) => connectionsSchema.safeParse(parseJson(answer)).data?.data ?? []);
       total = Math.max(0, ...pages.map((page) => page.total));
-      // Not `name_tag`: newer servers put the name of the account there.
+      // Read the name from the JWT instead of `name_tag`, which newer servers set to the name of the account.
       for (const user of pages.flatMap((page) => page.connections ?? []).map(({ jwt }) => userClaimsOf(jwt)))
         if (user?.name === name) keys.add(user.sub);
     }
