@@ -1,9 +1,10 @@
 /**
- * Chooses the command under which an apply writes. A run that finishes an interrupted apply continues its command, so that the
- * history shows one entry and one undo takes both runs back.
+ * Chooses the command id for the writes of `quorate apply`. A run that finishes an interrupted apply reuses its command
+ * id, so that the history shows one entry and a single undo reverts both runs.
  *
- * Nothing is stored for this. The command's id is a UUID of version 8 (RFC 9562, section 5.8) that begins with a hash of the
- * input and ends with the number of planned writes, so the journal shows whether the last apply of this input was finished.
+ * No extra state is stored for this. The command's id is a UUID of version 8 (RFC 9562, section 5.8) that begins with a
+ * hash of the input and ends with the number of planned writes, so the journal shows whether the last apply of this
+ * input finished.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
@@ -26,7 +27,10 @@ export interface ApplyCommand extends WriteCommand {
 
 const uuidLength = 36;
 const totalDigits = 8;
-/** A run that was only refused has used numbers which the history does not show, so each run skips a random amount. */
+/**
+ * A resumed run skips a random count of request numbers, up to this limit. An earlier run whose writes were all
+ * rejected has used numbers that do not appear in the history.
+ */
 const skippedMax = 1_000_000;
 
 export async function commandOfApply(
@@ -44,7 +48,7 @@ export async function commandOfApply(
     const written = last.counts.reduce((sum, { count }) => sum + count, 0);
     const planned = Number.parseInt(id.slice(-totalDigits), 16);
     const lastNumber = Number(last.requestId.slice(uuidLength + 1));
-    // Any other number means that the apply was finished or undone, or that the model has changed in other ways since.
+    // If the numbers do not add up, the apply was finished or undone, or the model has since changed in other ways.
     if (written + input.writes === planned)
       return { id, numbersUsed: lastNumber + planned + randomInt(skippedMax), written };
   }
@@ -52,7 +56,7 @@ export async function commandOfApply(
   return { id: `${prefix}${randomHex(3)}-8${randomHex(3)}-${randomHex(4)}${total}`, numbersUsed: 0, written: 0 };
 }
 
-/** Independent of the order and the formatting of the files. */
+/** The id prefix for this input. It does not depend on the order or the formatting of the files. */
 function prefixOf({ manifests, set, prune }: ApplyInput): string {
   const hash = createHash('sha256').update(canonicalJson({ set, prune }));
   const texts = manifests.map(({ kind, id, name, tags, spec }) => canonicalJson([kind, name, id, tags, spec]));

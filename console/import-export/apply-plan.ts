@@ -1,4 +1,4 @@
-/** Finds the writes that make the model what the files say. Pure. */
+/** Plans the writes that make the model match the files. Pure. */
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/kinds/index.js';
@@ -16,7 +16,7 @@ import { keyOf } from './read-model.js';
 
 /** The tag that names the set to which an entity belongs. */
 export const applySetTag = 'quorate.applyset';
-/** Quorate writes tags with this prefix itself, so a file neither changes nor removes those of an existing entity. */
+/** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
 
 export interface Step {
@@ -24,14 +24,14 @@ export interface Step {
   readonly kind: string;
   /** The entity after the step; for a deletion, before it. */
   readonly entity: Entity;
-  /** Null for a new entity. */
+  /** The entity before the step; null for a new entity. */
   readonly before: Entity | null;
-  /** For a new entity, those that the file gives. */
+  /** The fields that change. For a new entity, these are the fields that the file sets. */
   readonly fields: readonly FieldChange[];
 }
 
 export interface ApplyPlan {
-  /** In the order of writing. */
+  /** The steps, in the order in which they are written. */
   readonly steps: readonly Step[];
   readonly unchanged: number;
   readonly notes: readonly string[];
@@ -42,9 +42,9 @@ export interface ApplyPlan {
 export interface ApplyOptions {
   /** Name of the set that owns the entities of the files. */
   readonly set: string | undefined;
-  /** Deletes the entities of that set which the files lack. */
+  /** Whether to delete the entities of that set that are not in the files. */
   readonly prune: boolean;
-  /** Ignores the versions in the files. */
+  /** Whether to ignore the versions in the files. */
   readonly overwrite: boolean;
 }
 
@@ -73,7 +73,7 @@ class ApplyPlanning {
   }
 
   plan(manifests: readonly Manifest[]): ApplyPlan {
-    // Updates come before the new entities of their kind, which may take a name that an update gives up.
+    // Within a kind, updates come before creations, because a new entity may use a name that an update frees.
     const matched = this.#matched(manifests).sort(
       (a, b) =>
         byReferences(a.manifest.kind, b.manifest.kind) || Number(a.held === undefined) - Number(b.held === undefined),
@@ -160,7 +160,7 @@ class ApplyPlanning {
     });
   }
 
-  /** The spec of the file, with ids in the place of the names that it refers to. */
+  /** The spec from the file, with references by name resolved to ids. */
   #specOf({ kind, name, spec: given }: Manifest, tags: Manifest['tags']): Spec {
     const spec = merged({}, withoutEmptyConfigs(given));
     const idOf = (of: string, ref: string): string =>
@@ -185,7 +185,8 @@ class ApplyPlanning {
     const surplus = this.#planner
       .all()
       .filter((each) => each.tags[applySetTag] === set && !this.#described.has(keyOf(each)));
-    // Controllers accept a router that the model does not know, so deleting one would neither end its keys nor keep it revoked.
+    // Routers with key tags are not pruned. Controllers accept a router that is not in the model, so deleting its
+    // entity would not revoke its keys, and would remove an existing revocation from the model.
     for (const { id, name } of surplus.filter(hasKeyTags))
       this.#notes.push(
         `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${shellOperands(id)}`,
@@ -204,7 +205,10 @@ function isRevoked({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
   return kind === 'router' && revokedTag in tags;
 }
 
-/** A leader of a newer version fills in fields whose defaults this version does not know. They count only if the file has them. */
+/**
+ * The fields of an existing entity that are compared with the file. A leader of a newer version fills in fields whose
+ * defaults this version does not know. Such fields are compared only if the file sets them.
+ */
 function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
   const known = findKind(kind)?.fields ?? {};
   return Object.fromEntries(
@@ -217,7 +221,7 @@ function withoutEmptyConfigs(spec: Spec): Spec {
   return Array.isArray(spec['configs']) && configIdsOf({ spec }).length === 0 ? merged(spec, { configs: null }) : spec;
 }
 
-/** The patch that makes these changes of the name, of tags and of the spec's own fields. */
+/** Builds the patch for these changes to the name, the tags and the top-level fields of the spec. */
 export function patchOf(fields: readonly FieldChange[]): EntityPatch {
   const within = (prefix: string): readonly (readonly [string, unknown])[] =>
     fields.flatMap(({ field, after }) =>
@@ -246,7 +250,10 @@ function located(manifest: Manifest, { code, message, remedy, details }: Quorate
   return atPlace(manifest.placeOf(typeof field === 'string' ? field : undefined), error);
 }
 
-/** Groups the steps that may be written at the same time. A rename stands alone, because the next step may take the old name. */
+/**
+ * Groups the steps that may be written concurrently. A rename gets its own phase, because the next step may use the old
+ * name.
+ */
 export function phasesOf(steps: readonly Step[]): readonly (readonly Step[])[] {
   const phases: Step[][] = [];
   const isRename = ({ before, entity }: Step): boolean => before !== null && before.name !== entity.name;

@@ -1,4 +1,7 @@
-/** Finds the routers that an entity concerns: those whose own part of the model holds it (`messaging/router/part.ts`). Pure. */
+/**
+ * Finds the routers that an entity affects: those whose own part of the model contains the entity (see
+ * `messaging/router/part.ts`). Pure.
+ */
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { type PolicySide, type Selection, selectionOf, selects } from '../../messaging/selection.js';
@@ -24,7 +27,7 @@ export class Concerned {
     this.#holders = Map.groupBy(references, ({ id }) => id);
   }
 
-  /** Ids of the routers. @param entity of this model */
+  /** Returns the ids of the affected routers. `entity` must be in the model that was passed to the constructor. */
   routersOf(entity: Entity): ReadonlySet<string> {
     const found = this.#known.get(entity) ?? this.#find(entity);
     this.#known.set(entity, found);
@@ -42,7 +45,7 @@ export class Concerned {
     return first !== undefined && second === undefined ? first : new Set(sets.flatMap((set) => [...set]));
   }
 
-  /** The entities that bring this one into a part. */
+  /** The entities that cause `entity` to be included in a router's part of the model. */
   #broughtBy(entity: Entity): readonly Entity[] {
     switch (entity.kind) {
       case 'service':

@@ -1,7 +1,7 @@
 /**
- * Reads and writes tables like spreadsheets do: cells separated by commas, semicolons or tabs, and quoted as in RFC 4180.
- * Spreadsheets turn texts that look like numbers, dates or formulas into those. An apostrophe at the beginning prevents this; it
- * is written here, and removed when reading.
+ * Reads and writes tables as spreadsheets do: cells are separated by commas, semicolons or tabs, and quoted as in RFC
+ * 4180. Spreadsheets convert text that looks like a number, a date or a formula. A leading apostrophe prevents this, so
+ * it is added when writing and removed when reading.
  */
 import { CsvError, type Options, parse } from 'csv-parse/sync';
 import { invalidImport } from './invalid-import.js';
@@ -12,7 +12,7 @@ export interface Row {
   readonly cells: readonly string[];
 }
 
-/** Quotes within a cell that does not begin with one are text, as in `19" rack` and `="0815"`. */
+/** In a cell that does not begin with a quote, quotes are ordinary text, as in `19" rack` and `="0815"`. */
 const dialect: Options = { record_delimiter: '\n', relax_column_count: true, relax_quotes: true, ltrim: true };
 
 /** The cells of the row with which `text` begins; empty if it is not a row with this separator. */
@@ -25,7 +25,7 @@ export function firstRow(text: string, separator: string): readonly string[] {
 }
 
 /**
- * Calls `take` with each row that has any text. `text` begins with the line `firstLine` of its file.
+ * Calls `take` with each row that is not empty. `firstLine` is the line number in the file at which `text` begins.
  * @throws QuorateError `import-invalid` if a quote is not closed
  */
 export function readRows(
@@ -55,7 +55,9 @@ export function readRows(
   }
 }
 
-/** With `relax_quotes`, the library accepts `"a"b` too, and returns it with its quotes. */
+/**
+ * Detects a cell such as `"a"b`. With `relax_quotes`, the library accepts such a cell, and returns it with its quotes.
+ */
 function hasTextAfterQuote(cells: readonly string[], raw: string): boolean {
   let from = 0;
   for (const cell of cells.filter((each) => each.startsWith('"'))) {
@@ -69,7 +71,7 @@ function quoted(cell: string): string {
   return `"${cell.replaceAll('"', '""')}"`;
 }
 
-/** Another common way to mark text: ="0815". */
+/** Besides the apostrophe, the other common way to mark a cell as text: ="0815". */
 const formulaOfText = /^="(.*)"$/su;
 
 /** The text of a cell; undefined if it is empty. */
@@ -88,7 +90,10 @@ export function textCell(text: string): string {
   return isMistaken(text) ? `'${text}` : text;
 }
 
-/** What spreadsheets save in the place of a formula that has failed, in English and German, or of a cell that is too narrow. */
+/**
+ * Matches the placeholders that spreadsheets save for a failed formula (in English and German) or for a cell that is
+ * too narrow.
+ */
 export const formulaError = /^(?:#N\/A|#NV|#NAME\?|#DIV\/0!|#[A-ZÜ]{3,9}!|#{3,}|Err:5\d\d)$/;
 
 const months =

@@ -15,7 +15,7 @@ import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { policySides } from '../../messaging/selection.js';
 import { softwareVersion } from '../../messaging/version.js';
 
-/** An entity to create. Without an id, the leader makes one. */
+/** An entity to create. If it has no id, the leader assigns one. */
 export interface Draft {
   readonly kind: string;
   readonly id?: string | undefined;
@@ -30,19 +30,20 @@ export interface Draft {
 export interface EntityRules {
   /** Returns the spec with its defaults. */
   checkNew(draft: Draft): Spec;
-  /** Returns the patch of the spec, with defaults in the place of null. */
+  /** Returns the patch of the spec, with each null replaced by the field's default. */
   checkPatch(kind: string, patch: EntityPatch): Spec;
   checkData(type: Pick<Entity, 'name' | 'spec'>, data: unknown): void;
 }
 
-/** The validator of JSON Schemas takes time to load, so only commands that meet a config load it. */
+/** The JSON Schema validator is slow to load, so it is loaded only by commands that handle a config. */
 export async function loadSchemaChecker(): Promise<SchemaChecker> {
   return new (await import('../../messaging/kinds/json-schema.js')).SchemaChecker();
 }
 
 /**
- * A leader of another version may have more kinds and fields. Those are left for it to check.
- * @param kinds of the entities that will be checked
+ * Creates the rules for this leader. A leader of another version may know more kinds and fields, which are left to the
+ * leader to check.
+ * @param kinds the kinds of the entities that will be checked
  */
 export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: Iterable<string>): Promise<EntityRules> {
   const schemas = [...kinds].some((kind) => kind.startsWith('config')) ? await loadSchemaChecker() : null;
@@ -78,7 +79,7 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
   };
 }
 
-/** The entities that a valid spec, or a part of one, names by their ids. They must exist. */
+/** The entities that a valid spec, or a part of a spec, refers to by id. These entities must exist. */
 export function referencesOf(kind: string, spec: Spec): readonly EntityReference[] {
   if (kind === 'config') return typeof spec['type'] === 'string' ? [{ kind: 'configType', id: spec['type'] }] : [];
   if (kind !== 'policy') return configReferences(spec);
@@ -89,12 +90,14 @@ export function referencesOf(kind: string, spec: Spec): readonly EntityReference
   });
 }
 
-/** The same error, with the place in the file, and the assurance that nothing was written. */
+/** Adds the location in the file to an error, and a note that nothing was changed. */
 export function atPlace(place: string, { code, message, remedy, details }: QuorateError): QuorateError {
   return QuorateError.fromWire({ code, message: `${place}: ${message}; nothing was changed`, remedy, details });
 }
 
-/** The refusal of a whole file that needs a feature; null if the feature is enabled. */
+/**
+ * The error that rejects a whole file because it needs a feature that is not enabled; null if the feature is enabled.
+ */
 export function closedGate(gate: FeatureGate, leader: Pick<NodeStatus, 'gates' | 'members'>): QuorateError | null {
   if (leader.gates.includes(gate)) return null;
   const older = leader.members

@@ -35,7 +35,10 @@ const headSchema = z.object({
   counts: z.record(z.string(), z.int()),
   /** Hash of all entities: see messaging/entity-hash.ts. */
   entitiesSha256: z.string(),
-  /** Only in the model that a router has saved: its id, and whether it holds the `whole` model or its `own` part. */
+  /**
+   * Set only in a model that a router has saved: the router's id, and whether the file contains the `whole` model or
+   * the router's `own` part.
+   */
   router: z.string().optional(),
   scope: z.string().optional(),
 });
@@ -111,7 +114,7 @@ export function parseFile(text: string, where: string): readonly unknown[] {
   }
 }
 
-/** The format is named at the beginning of an export. */
+/** Number of characters at the start of a file that are searched for the name of the export format. */
 const headLengthMax = 1_024;
 
 function parseJson(text: string, where: string): unknown {
@@ -131,7 +134,10 @@ function parseJson(text: string, where: string): unknown {
   }
 }
 
-/** Within the data of a config and within a schema, `0.50` is a number and no text, so those come from the plain reading. */
+/**
+ * Takes the data of configs and the schemas of config types from the `plain` parse instead of the `exact` one, because
+ * in these fields a value such as `0.50` is a number and not text.
+ */
 function withNumbersInData(exact: unknown, plain: unknown): unknown {
   const itemsOf = (file: unknown, list: string): readonly unknown[] =>
     isJsonMap(file) && Array.isArray(file[list]) ? file[list] : [];
@@ -176,7 +182,10 @@ export function readHead(first: unknown, where: string): ExportHead {
   return head.data;
 }
 
-/** @param at the entity's place in the file, from 0 @throws QuorateError `import-invalid` */
+/**
+ * @param at the entity's index in the file, from 0
+ * @throws QuorateError `import-invalid`
+ */
 export function readEntity(given: unknown, at: number, where: string): Entity {
   const parsed = compiled(entitySchema).safeParse(given, plainWords);
   if (!parsed.success) throw invalidImport(`${where}: entity ${at + 1}: ${firstProblem(parsed.error, 'the entity')}`);
@@ -184,7 +193,7 @@ export function readEntity(given: unknown, at: number, where: string): Entity {
   return parsed.data;
 }
 
-/** @throws QuorateError `import-invalid` unless the entities that were found are those that the header names */
+/** @throws QuorateError `import-invalid` if the entities that were read do not match the checksum in the header */
 export function refuseChanged(
   head: ExportHead,
   found: { readonly count: number; readonly sha256: string },

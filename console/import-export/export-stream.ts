@@ -12,11 +12,17 @@ import { exportFormat } from './export-file.js';
 export interface ExportItem {
   readonly value: unknown;
   readonly line: number;
-  /** The header, instead of an entity. In JSON it comes last, because a router writes some of its keys after the entities. */
+  /**
+   * Whether the item is the header and not an entity. In JSON, the header is yielded last, because a router writes some
+   * of the header's keys after the entities.
+   */
   readonly isHead?: boolean;
 }
 
-/** Gives the header and each entity to `take`. False if the text has another layout, or `take` refuses an item or throws. */
+/**
+ * Passes the header and each entity to `take`. Returns false if the text has another layout, or if `take` returns false
+ * or throws.
+ */
 export function streamExport(lines: Iterable<string>, take: (item: ExportItem) => boolean): boolean {
   const items = itemsOf(lines[Symbol.iterator]());
   try {
@@ -63,7 +69,7 @@ function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
       expects = 'entity';
     }
   }
-  // Further entities after the last comma would be lost in the header.
+  // If more entities followed a line without a trailing comma, they were collected into the header and would be lost.
   if (expects !== 'tail' || !head.includes('"entities": [\n  ]')) return false;
   yield { value: parseLine(head), line: 1, isHead: true };
   return true;
@@ -72,7 +78,7 @@ function* jsonItems(lines: Iterable<string>): Generator<ExportItem, boolean> {
 function parseLine(text: string): unknown {
   const value: unknown = JSON.parse(text);
   const printed = JSON.stringify(value);
-  // A line that is written exactly as its value prints has no repeated key, and no number that loses digits.
+  // If the line equals its re-serialised value, it has no duplicate key and no number that loses digits.
   if (printed === text.trimStart()) return value;
   if (repeatedJsonKey(text) !== null) throw new SyntaxError('repeated key');
   return JSON.stringify(JSON.parse(text, exactNumber)) === printed ? value : parseYaml(text, { hasRoles: true });
@@ -102,7 +108,7 @@ export function* linesOfText(text: string): Generator<string> {
   }
 }
 
-/** Several times the longest line of an export, which holds a config. */
+/** Several times the length of the longest possible line of an export, which is the line of a config. */
 const chunkBytes = 512 * 1024;
 
 /** @throws if the file cannot be read, is not UTF-8, or has a very long line */

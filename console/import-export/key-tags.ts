@@ -1,4 +1,7 @@
-/** The tags in which enrolment and revocation record a router's keys. A file may be older than they are, so it never changes them. */
+/**
+ * The tags in which enrolment and revocation record a router's keys. A file may be older than these tags, so it is
+ * never allowed to change them.
+ */
 import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../messaging/revocation.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 

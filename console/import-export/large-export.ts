@@ -1,4 +1,4 @@
-/** Loaded before anything else at every start, so it imports nothing of ours. */
+/** This module is loaded first at every start, so it imports no other module of this project. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 
 const largeBytes = 8 * 1024 * 1024;
@@ -6,8 +6,8 @@ const largeBytes = 8 * 1024 * 1024;
 const streamed = /^format: quorate-export\r?\n|^ {2}"entities": \[\r?\n {4}\{"/m;
 
 /**
- * Whether these words import a large export. That needs little memory, but makes so much garbage that Node would let its heap
- * grow. Other files are held whole, and need the heap that Node gives them.
+ * Whether these command-line arguments import a large export. Such an import needs little memory, but creates so much
+ * garbage that Node would grow its heap. Other files are read into memory whole, and need Node's default heap size.
  */
 export function importsLargeExport([command, ...words]: readonly string[]): boolean {
   return command === 'import' && words.some(isLargeExport);

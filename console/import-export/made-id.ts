@@ -5,7 +5,9 @@ import { entityIdSchema } from '../../messaging/schemas/model.js';
 
 export const idLengthMax = (kind: string): number => (kind === 'router' ? 64 : 128);
 
-/** A router's id is also a token of subjects. */
+/**
+ * Whether `id` is valid for this kind. A router's id has stricter rules, because it is also a token in NATS subjects.
+ */
 export function isIdOf(kind: string, id: string): boolean {
   return kind === 'router' ? identifierPattern.test(id) : entityIdSchema.safeParse(id).success;
 }

@@ -1,4 +1,6 @@
-/** Reads the files of `quorate apply`: YAML, JSON, tables, and exports, whose checksum does not count here. */
+/**
+ * Reads the files of `quorate apply`: YAML, JSON, tables and exports. The checksum of an export is not verified here.
+ */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
@@ -13,7 +15,7 @@ import { merged } from './planner.js';
 import { looksLikeTable } from './read-source.js';
 import { readTable } from './table.js';
 
-/** An entity as a file says it should be. */
+/** The desired state of an entity, as a file describes it. */
 export interface Manifest extends Draft {
   /** The version on which the file was based. */
   readonly version?: number | undefined;
@@ -23,14 +25,15 @@ export interface Manifest extends Draft {
 
 export interface Manifests {
   readonly entities: readonly Manifest[];
-  /** Remarks about what was not read. */
+  /** Notes about the parts of the file that were not read. */
   readonly notes: readonly string[];
 }
 
 const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
 
 /**
- * The path itself, or the files in and below a folder, in the order of their names. Hidden ones are skipped.
+ * Returns the path itself if it is a file. For a folder, returns the files in it and its subfolders, sorted by name.
+ * Hidden files and folders are skipped.
  * @throws QuorateError `invalid-config`
  */
 export function filesAt(path: string): readonly string[] {
@@ -60,7 +63,7 @@ export function filesAt(path: string): readonly string[] {
 }
 
 /**
- * @param kind of the entities that do not name one
+ * @param kind the default kind, for entities that do not specify one
  * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
  */
 export function readManifests(text: string, where: string, kind: string | undefined): Manifests {
@@ -69,7 +72,7 @@ export function readManifests(text: string, where: string, kind: string | undefi
   const isTable = text.trim() !== '' && !isYaml && looksLikeTable(text, where);
   const read = isTable ? fromTable(text, where, kind) : { entities: fromDocuments(text, where, kind), notes: [] };
   if (read.entities.length > 0) return read;
-  // With --prune, the output of a generator that has failed would delete everything.
+  // Reject an empty file, because with --prune the empty output of a failed generator would delete everything.
   throw refusal(`${where} holds no entities`, 'Remove the file, or check the program that wrote it.');
 }
 
@@ -89,7 +92,7 @@ function fromDocuments(text: string, where: string, kind: string | undefined): r
       manifestOf(readDocument(withoutEmptyMaps(each), where), each.lineOf, where, kind),
     );
   const streamed: Manifest[] = [];
-  // The parser of YAML would need minutes for a large export as JSON.
+  // Stream a JSON export, because the YAML parser would need minutes for a large one.
   const isStreamed =
     text.startsWith('{') &&
     streamExport(linesOfText(text), ({ value, line }) => {
@@ -117,7 +120,7 @@ function entitiesIn(document: YamlDocument): readonly YamlDocument[] {
   return value['format'] === exportFormat ? [] : [document];
 }
 
-/** Deleting the last line below `tags:` or `spec:` leaves a null in YAML. */
+/** Drops `tags` and `spec` if they are null, which is what YAML yields after the last line below the key is deleted. */
 function withoutEmptyMaps({ value, lineOf }: YamlDocument): YamlDocument {
   const isKept = ([key, each]: readonly [string, unknown]): boolean => each !== null || !['tags', 'spec'].includes(key);
   return { value: isJsonMap(value) ? Object.fromEntries(Object.entries(value).filter(isKept)) : value, lineOf };

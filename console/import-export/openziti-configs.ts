@@ -1,6 +1,6 @@
 /**
- * Converts the configs and config types of an export of OpenZiti. A config that the controllers would refuse is left out, because
- * the rest of the network is of use without it. Pure.
+ * Converts the configs and config types of an OpenZiti export. A config that the controllers would reject is skipped,
+ * because the rest of the network is still useful without it. Pure.
  */
 import * as z from 'zod';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -20,7 +20,7 @@ export const configSchema = z.looseObject({
   data: z.unknown().optional(),
 });
 
-/** The translation that the configs become a part of. */
+/** The conversion of the whole export, to which the converted configs are added. */
 export interface ConfigTarget {
   /** Null if the entity cannot be imported; the reason is recorded. */
   idOf(kind: 'config' | 'configType', name: string): string | null;
@@ -34,7 +34,7 @@ const anyData = { type: 'object' };
 export class OpenZitiConfigs {
   readonly #target: ConfigTarget;
   readonly #checker: SchemaChecker;
-  /** By their names in the file. */
+  /** The converted types and configs, by their names in the file. */
   readonly #types = new Map<string, { readonly id: string; readonly schema: JsonMap }>();
   readonly #configs = new Map<string, { readonly id: string; readonly type: string }>();
 
@@ -81,7 +81,10 @@ export class OpenZitiConfigs {
     return idByType.size === 0 ? {} : { configs: [...idByType.values()] };
   }
 
-  /** OpenZiti does not export the types that every network has, such as `host.v1`. */
+  /**
+   * Returns the config type with this name, and creates it if the file lacks it. OpenZiti does not export the built-in
+   * types, such as `host.v1`.
+   */
   #typeNamed(name: string): { readonly id: string; readonly schema: JsonMap } | undefined {
     if (name !== '' && !this.#types.has(name)) {
       this.takeType({ name });

@@ -1,9 +1,11 @@
 /**
- * Derives the routers that a policy selects from OpenZiti's three kinds of policies. In OpenZiti, a service policy joins
- * identities and services, an edge-router policy assigns routers to identities, and a service-edge-router policy assigns routers
- * to services. Here one policy does all three. If both router policies cover everything, or use the same selection, their roles
- * are copied and also select future routers. Otherwise the policy names the routers that all of its identities and services may
- * use today, so that an import never grants more access than before. Pure.
+ * Derives the routers that a policy selects from OpenZiti's three kinds of policies. In OpenZiti, a service policy
+ * links identities to services, an edge-router policy assigns routers to identities, and a service-edge-router policy
+ * assigns routers to services. In Quorate, one policy does all three.
+ *
+ * If both router policies cover everything, or use the same selection, their roles are copied, and therefore also
+ * select routers that are added later. Otherwise the policy lists the routers that all of its identities and services
+ * may use at the time of the import, so that an import never grants more access than before. Pure.
  */
 
 export type RouterPolicy = {
@@ -71,7 +73,10 @@ export class RouterRoles {
     return { roles, remark: `it names the routers that may serve all of its identities and services now${narrower}` };
   }
 
-  /** Roles that can be copied unchanged; null if no such list exists. */
+  /**
+   * Returns the router roles that can be copied unchanged from the router policies `theirs`, or null if there is no
+   * such list.
+   */
   #taken(policy: JoiningPolicy, mine: readonly string[], theirs: readonly RouterPolicy[]): readonly string[] | null {
     const about = theirs.filter(
       ({ roles, semantic }) => roles.includes('#all') || (sameRoles(roles, mine) && semantic === policy.semantic),

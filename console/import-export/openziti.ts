@@ -1,11 +1,13 @@
 /**
- * Converts an export of OpenZiti (`ziti ops export`, JSON or YAML) to entities of this model. Pure.
+ * Converts an OpenZiti export (`ziti ops export`, JSON or YAML) to Quorate entities. Pure.
  *
  * The file is one object of lists: `identities`, `edgeRouters`, `services`, `servicePolicies`, `edgeRouterPolicies`,
- * `serviceEdgeRouterPolicies`, `configs`, `configTypes`, and others that have no counterpart here. It contains no ids and no times: roles refer to entities
- * as `@name`, and the ids here are derived from the names. A role without a match is dropped, which can only narrow a
- * policy, and policies that name posture checks are left out. But OpenZiti's exporter (1.3.0 to 2.0.3) writes no policy's posture
- * checks, so an import of a file that has any may grant more access than before.
+ * `serviceEdgeRouterPolicies`, `configs`, `configTypes`, and others that have no counterpart in Quorate. It contains no
+ * ids and no timestamps. Roles refer to entities as `@name`, and Quorate's ids are derived from the names.
+ *
+ * A role that matches no entity is dropped, which can only narrow a policy, and policies that require posture checks
+ * are skipped. However, OpenZiti's exporter (1.3.0 to 2.0.3) omits the posture checks of policies. If the file defines
+ * any posture checks, the import may therefore grant more access than before.
  */
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
@@ -70,7 +72,7 @@ const serviceEdgeRouterPolicySchema = z.looseObject({
   edgeRouterRoles: strings,
 });
 
-/** Lists in the file without a counterpart here, and the reason. */
+/** The lists in the file that have no counterpart in Quorate, each with the reason. */
 const withoutCounterpart: Readonly<Record<string, { readonly kind: string; readonly why: string }>> = {
   certificateAuthorities: { kind: 'certificate authority', why: 'identities do not enroll here' },
   externalJwtSigners: { kind: 'external JWT signer', why: 'identities are not authenticated here' },
@@ -308,7 +310,10 @@ class Translation {
     });
   }
 
-  /** Replaces `@name` by `@id`. A role without a match is dropped, and mentioned if the policy is imported. */
+  /**
+   * Replaces `@name` with `@id`. A role that matches no entity is dropped, which is reported as a change if `policy` is
+   * given.
+   */
   #roles(kind: 'identity' | 'service' | 'router', roles: readonly string[], policy: string | null): string[] {
     const found = roles.flatMap((role) => {
       if (role.startsWith('#')) return [role === '#all' ? role : `#${this.#attribute(role.slice(1))}`];
@@ -323,9 +328,9 @@ class Translation {
     return [...new Set(found)];
   }
 
-  // ------------------------------------------------------------------------------------------------------- what all share
+  // ----------------------------------------------------------------------------------------------- shared by all kinds
 
-  /** A field of `spec` that is null is left out, so that it gets its default. */
+  /** Adds an entity to the import. Null fields of `spec` are omitted, so that they get their defaults. */
   #take(kind: string, id: string, name: string, tags: z.output<typeof named.tags>, spec: Wanted['spec']): void {
     this.#wanted.push({
       kind,
@@ -341,7 +346,7 @@ class Translation {
     this.#changed.push({ kind, name, why });
   }
 
-  /** Null if the entity cannot be imported; the reason is recorded. */
+  /** Derives the entity's id from its name. If the entity cannot be imported, records the reason and returns null. */
   #idOf(
     kind: 'identity' | 'service' | 'router' | 'policy' | 'config' | 'configType',
     name: string,

@@ -4,7 +4,7 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 
-/** Small enough that the values of a block are garbage before the heap grows for them. */
+/** Small enough that the parsed values of a block are garbage-collected before the heap has to grow for them. */
 const blockLength = 64 * 1024;
 
 export class PackedList<Item> implements Iterable<Item> {
@@ -17,7 +17,7 @@ export class PackedList<Item> implements Iterable<Item> {
     this.#open.push(text);
     this.#openLength += text.length;
     if (this.#openLength < blockLength) return;
-    // The copy releases the larger buffer that the library has written into.
+    // Copy the result, so that the larger buffer that zlib allocated for it can be freed.
     this.#blocks.push(Buffer.from(deflateRawSync(this.#openText(), { level: 1 })));
     this.#open = [];
     this.#openLength = 0;

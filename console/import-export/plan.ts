@@ -1,6 +1,7 @@
 /**
- * Plans an import without changing anything, and verifies it afterwards. The file and the model are both read in the order of
- * ids and compared side by side, so neither is held in memory: only the file's names, and the entities that concern others.
+ * Plans an import without changing anything, and verifies the import afterwards. The file and the model are both read
+ * in id order and compared side by side, so neither is held in memory. Only the names in the file are kept, along with
+ * the entities that are referred to or that conflict with the file.
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -20,18 +21,18 @@ const fate = { create: 0, there: 1, leftOut: 2 } as const;
 
 interface KindPlan {
   readonly kind: string;
-  /** In the order of their ids. */
+  /** The file's entities of this kind, in id order. */
   readonly wanted: Iterable<Wanted>;
-  /** One `fate` for each of them. */
+  /** The `fate` of each entity in `wanted`, in the same order. */
   readonly fates: Uint8Array;
 }
 
 export interface ImportPlan {
-  /** In the order in which they are to be written. */
+  /** The plan for each kind, in the order in which the kinds must be written. */
   readonly kinds: readonly KindPlan[];
-  /** Numbers of entities by kind. */
+  /** The number of entities to create, by kind. */
   readonly create: Readonly<Record<string, number>>;
-  /** Entities that the model already holds unchanged. */
+  /** The number of entities that the model already contains unchanged, by kind. */
   readonly there: Readonly<Record<string, number>>;
   readonly leftOut: readonly Remark[];
   /** Valid entities that the controllers will refuse, because they refer to one that is left out. */
@@ -57,7 +58,9 @@ class ImportPlanning {
   readonly #rules: EntityRules;
   readonly #where: string;
   readonly #planner: Planner;
-  /** By kind: the names in the file, the ids that the file refers to, and those of them that it leaves out. */
+  /**
+   * By kind: the names in the file, the ids that the file refers to, and the referenced ids that the import leaves out.
+   */
   readonly #names = new SetsByKind();
   readonly #referred = new SetsByKind();
   readonly #referredLeftOut = new SetsByKind();
@@ -102,7 +105,10 @@ class ImportPlanning {
     this.#usesConfigs ||= usesConfigs(kind, spec);
   }
 
-  /** Finds the entities that are there already, and keeps those of the model that are in the way or referred to. */
+  /**
+   * Marks the entities that the model already contains unchanged. Adds an entity of the model to the planner if the
+   * file refers to it or conflicts with it.
+   */
   #meet({ kind, wanted, fates }: KindPlan, read: ReadKind): Promise<void> {
     const [names, referred] = [this.#names.of(kind), this.#referred.of(kind)];
     return sideBySide(wanted, read(kind), (held, same, place) => {
@@ -188,7 +194,10 @@ class SetsByKind {
   }
 }
 
-/** Calls `meet` with each held entity, the wanted one with the same id if there is any, and the place of that one. */
+/**
+ * Calls `meet` for each entity of the model, with the wanted entity that has the same id (if any) and its index in
+ * `wanted`.
+ */
 async function sideBySide(
   wanted: Iterable<Wanted>,
   pages: ReturnType<ReadKind>,
@@ -225,7 +234,10 @@ export function phasesOf({ kinds }: ImportPlan): readonly Iterable<Wanted>[] {
 
 const missingNamedMax = 100;
 
-/** The entities that should be in the model after the import, and are not: their number, and the first of them. */
+/**
+ * Finds the entities that should be in the model after the import but are not. Returns their number and the first of
+ * them.
+ */
 export async function missingAfter(
   { kinds }: ImportPlan,
   read: ReadKind,
@@ -257,7 +269,10 @@ export function isSame({ entity, kind, name, tags, spec }: Wanted, held: Entity)
   return hasSameStamps && name === held.name && hasSameTags && hasSameFields;
 }
 
-/** Equal values mostly have their keys in the same order, which is much faster to compare. */
+/**
+ * Tries `JSON.stringify` first, which is much faster and usually suffices, because equal values tend to have the same
+ * key order.
+ */
 function isSameJson(one: unknown, other: unknown): boolean {
   return JSON.stringify(one) === JSON.stringify(other) || canonicalJson(one) === canonicalJson(other);
 }

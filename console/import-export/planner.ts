@@ -1,9 +1,11 @@
 /**
- * Tries writes on a copy of the model before any is sent, with the rules that depend on other entities. `apply`, `import`, `model
- * create -f` and `model update -f` decide what to write; this class says what a controller would answer. Pure.
+ * Simulates writes on a copy of the model before any of them is sent, applying the rules that depend on other entities.
+ * `apply`, `import`, `model create -f` and `model update -f` decide what to write, and this class predicts how a
+ * controller would answer. Pure.
  *
- * The copy need not be whole: it holds at least the entities that the writes name or refer to. Another operator may change the
- * model between the plan and the writes, so the controllers judge each write again. The times of a planned entity mean nothing.
+ * The copy need not be complete, but it must contain the entities that the writes name or refer to. Another operator
+ * may change the model between the plan and the writes, so the controllers validate each write again. The timestamps of
+ * a planned entity are meaningless.
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
@@ -18,7 +20,9 @@ import { keyOf } from './read-model.js';
 /** Entities that others refer to come first. */
 const kindOrder = ['configType', 'config', 'router', 'service', 'identity', 'policy'];
 
-/** Unknown kinds come last, because they may refer to any other. */
+/**
+ * Sorts kinds so that referenced kinds come first. Unknown kinds come last, because they may refer to any other kind.
+ */
 export function byReferences(a: string, b: string): number {
   const placeOf = (kind: string): number => (kindOrder.includes(kind) ? kindOrder.indexOf(kind) : kindOrder.length);
   return placeOf(a) - placeOf(b);
@@ -66,7 +70,7 @@ export class Planner {
   tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft): Entity {
     if (id !== undefined && this.get(kind, id) !== undefined)
       throw new QuorateError('already-exists', `there is already a ${kind} with the id ${id}`);
-    // An id that the leader will make is not known yet. This one is no valid id, so nothing can refer to it.
+    // If the leader will assign the id, use a placeholder. It is not a valid id, so nothing can refer to it.
     const entity = { kind, id: id ?? `(${name})`, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
     this.#refuseTakenName(entity);
     this.#checkReferences(entity, spec);
@@ -98,7 +102,9 @@ export class Planner {
     return entity;
   }
 
-  /** Removes the entities together. The copy must be whole. @throws QuorateError `still-referenced` */
+  /**
+   * Removes the entities together. This requires a complete copy of the model. @throws QuorateError `still-referenced`
+   */
   deleteAll(entities: readonly Entity[]): void {
     const gone = new Map(entities.map((entity) => [keyOf(entity), entity]));
     for (const entity of entities) this.remove(entity);
@@ -138,7 +144,7 @@ export class Planner {
   }
 }
 
-/** By key; null deletes. */
+/** Merges `patch` into `base` key by key. A null value deletes the key. */
 export function merged<Value>(
   base: Readonly<Record<string, Value>>,
   patch: Readonly<Record<string, Value | null>>,

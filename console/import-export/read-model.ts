@@ -1,9 +1,9 @@
 /**
- * Reads the whole model at one position while writes go on.
+ * Reads the whole model at a single position while writes continue.
  *
- * The pages come from different moments. Afterwards, all changes since the first page are applied to them. Each change contains
- * the whole entity, so the result is the model at the last change, whichever changes the pages already contained. The controllers
- * need no extra state for this.
+ * The pages are read at different times. Afterwards, all changes since the first page are applied to them. Each change
+ * contains the whole entity, so the result is the model as of the last change, regardless of which changes the pages
+ * already contained. The controllers need no extra state for this.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
@@ -32,14 +32,14 @@ export interface ReadModelOptions {
 
 const pageSizeDefault = 1_000;
 /**
- * Attempts, because the reading starts again after a change of timeline, or when the journal no longer holds all changes since
- * the first page.
+ * Maximum number of attempts. The read restarts after a change of timeline, or if the journal no longer contains all
+ * changes since the first page.
  */
 const attemptsMax = 3;
 /** A deposed leader may answer with a position older than the pages. Ask again until the new leader answers. */
 const behindTriesMax = 50;
 const behindWaitMs = 100;
-/** Time for one page, long enough for an election and a busy leader. */
+/** Timeout for one page. It is long enough for an election and a busy leader. */
 const pagePatienceMs = 60_000;
 
 /** @throws QuorateError `snapshot-required` if the model changes faster than it can be read, and the errors of the requests. */
@@ -73,7 +73,7 @@ async function readOnce(options: ReadModelOptions): Promise<WholeModel> {
   return { entities: [...entities.values()], position, status };
 }
 
-/** The entities of one kind in the order of their ids. The pages come from different moments. */
+/** Yields the entities of one kind in pages, in id order. The pages are read at different times. */
 export async function* pagesOf(
   client: ApiClient,
   kind: string,
@@ -83,7 +83,7 @@ export async function* pagesOf(
   const ask = (after: string | undefined): Promise<ApiResult<'model.list'>> => {
     signal?.throwIfAborted();
     const asking = client.request('model.list', { kind, after, limit }, { signal, timeoutMs: pagePatienceMs });
-    // The caller may stop before it takes this page.
+    // Avoid an unhandled rejection if the caller stops before it awaits this page.
     asking.catch(() => undefined);
     return asking;
   };
@@ -124,7 +124,9 @@ function lay(entities: Map<string, Entity>, { type, entity }: ModelChange): void
   else entities.set(keyOf(entity), entity);
 }
 
-/** @throws QuorateError `snapshot-required` if the positions belong to different histories */
+/**
+ * Returns the later position. @throws QuorateError `snapshot-required` if the positions belong to different histories
+ */
 export function later(held: Position, seen: Position): Position {
   if (!comparable(held, seen))
     throw new QuorateError('snapshot-required', 'a new history of the model began while it was read', {

@@ -21,7 +21,10 @@ import type { AnySource, Wanted } from './source.js';
 import { readTable } from './table.js';
 import { isTable } from './table-header.js';
 
-/** A key that only an export has, in JSON or YAML. A line of either may look like the header of a table. */
+/**
+ * Matches a key that only an export has, in JSON or YAML. It is needed because a line of such a file may look like the
+ * header of a table.
+ */
 const exportKey = new RegExp(
   `(?:^|[{,]\\s*)["']?(?:formatVersion|${openZitiKeys.join('|')})["']?\\s*:\\s*(?:$|[[\\d]|null)`,
   'm',
@@ -35,7 +38,7 @@ export function looksLikeTable(text: string, where: string): boolean {
 
 /**
  * @param where the name of the file
- * @param kind of every row, for a table without a column for it
+ * @param kind the kind of every row, for a table without a `kind` column
  * @throws QuorateError `import-invalid`, or `usage` if `kind` is given for another format
  */
 export async function readSource(text: string, where: string, kind: string | undefined): Promise<AnySource> {
@@ -58,7 +61,8 @@ export async function readSource(text: string, where: string, kind: string | und
 }
 
 /**
- * Reads an export without holding its text or its entities. Null if the lines are not an export as `quorate export` writes it.
+ * Reads an export as a stream, without keeping its text or its parsed entities in memory. Returns null if the lines are
+ * not in the layout that `quorate export` writes.
  * @throws QuorateError `import-invalid`
  */
 export function streamSource(lines: Iterable<string>, where: string): AnySource | null {

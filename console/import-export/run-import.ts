@@ -8,7 +8,7 @@ import type { Remark, Wanted } from './source.js';
 
 export interface ImportOutcome {
   readonly imported: number;
-  /** Equal entities that somebody else created meanwhile. */
+  /** Number of entities that another client created with the same values in the meantime. */
   readonly existed: number;
   readonly refused: readonly Remark[];
   /** Position of the last entity that was written; null if there is none. */
@@ -22,8 +22,8 @@ export interface RunImportOptions extends WriteOptions {
 }
 
 /**
- * A refused entity does not stop the others. Any other failure (no leader, no NATS) ends the import, and the error tells how far
- * it came.
+ * Writes the entities. A rejected entity does not stop the others. Any other failure (no leader, no NATS) ends the
+ * import with an error that states how many entities were done.
  */
 export async function runImport(
   phases: readonly Iterable<Wanted>[],
@@ -49,7 +49,7 @@ export async function runImport(
   return { imported, existed, refused, written: writes.position };
 }
 
-/** Refusals that concern one entity. Any other error concerns the whole import. */
+/** The error codes that affect only one entity. Any other error stops the whole import. */
 const refusals: ReadonlySet<string> = new Set([
   'already-exists',
   'name-taken',

@@ -1,28 +1,34 @@
 /**
- * Sends the writes of one command, many at a time. They are numbered under one id, so that they are undone together, and each is
- * repeated until its outcome is known.
+ * Sends the writes of one command concurrently. Their request ids are numbered under one command id, so that they can
+ * be undone together. Each write is retried until its outcome is known.
  */
 import type { RequestOptions } from '../../messaging/api-client.js';
 import { isRetryable, type QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../messaging/identifiers.js';
 import type { Position } from '../../messaging/position.js';
 
-/** Requests at the same time: enough for the leader to write many at once, also on a busy machine, and far below its limit. */
+/**
+ * Maximum number of requests in flight. It lets the leader batch many writes, even on a busy machine, and is far below
+ * the leader's limit.
+ */
 const underWayMax = 1_024;
-/** A config or its type may have 64 KiB, and the leader validates one at a time. */
+/**
+ * The limit is lower for configs and config types, because each may be 64 KiB, and the leader validates them one at a
+ * time.
+ */
 const configsUnderWayMax = 64;
-/** On a busy machine they take seconds. Sending them again sooner would only add to its work. */
+/** Timeout of one attempt. On a busy machine, writes take seconds, and retrying sooner would only add to the load. */
 const attemptMs = 10_000;
 /**
- * Time without any answer after which the command stops; long enough for an election and a busy leader. A write whose answer is
- * late is sent again as long as others get theirs.
+ * The command stops if no write is answered for this long, which is enough for an election and a busy leader. A write
+ * that times out is retried as long as other writes are being answered.
  */
 const patienceMs = 60_000;
 
 export interface WriteCommand {
   /** A UUID. */
   readonly id: string;
-  /** The requests are numbered from the next number on. Above 0 if an earlier run began the command. */
+  /** Request numbers continue after this number. It is above 0 if an earlier run began the command. */
   readonly numbersUsed: number;
 }
 
@@ -31,16 +37,19 @@ export interface WriteOptions {
   readonly onProgress: (done: number) => void;
 }
 
-/** Carries out one write with these options of its request. Returns the position of the change; null if nothing was changed. */
+/**
+ * Performs one write with the given request options. Returns the position of the change, or null if nothing was
+ * changed.
+ */
 export type Write<Item> = (item: Item, options: RequestOptions) => Promise<Position | null>;
 
-/** Indexes begin anew if a migration takes place during the command. */
+/** Compares the epoch first, because indexes restart if a migration takes place during the command. */
 function isLater(position: Position, other: Position | null): boolean {
   return other === null || (position.timeline.epoch - other.timeline.epoch || position.index - other.index) > 0;
 }
 
 export class Writes {
-  /** Writes whose outcome is known. */
+  /** Number of writes whose outcome is known. */
   done = 0;
   /** Position of the last change; null before the first. */
   position: Position | null = null;
@@ -93,7 +102,7 @@ export class Writes {
         this.done += 1;
         return onProgress(this.done);
       } catch (error) {
-        // The cluster works, and only this answer is late.
+        // Other writes have completed in the meantime, so the cluster is working and only this answer is late.
         if (isRetryable(error) && this.done > before && !signal.aborted) continue;
         this.failure ??= toQuorateError(error);
         return;

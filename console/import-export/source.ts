@@ -9,7 +9,10 @@ export interface Wanted {
   readonly name: string;
   readonly tags: Readonly<Record<string, string>>;
   readonly spec: Readonly<Record<string, unknown>>;
-  /** The whole entity, with version and times, from a Quorate export; null: they start anew. */
+  /**
+   * The whole entity with its version and timestamps, if it comes from a Quorate export. If it is null, the entity gets
+   * a new version and new timestamps.
+   */
   readonly entity: Entity | null;
   /** The entity's line in the file, if that is known. */
   readonly line?: number;
@@ -28,20 +31,28 @@ export interface Remark {
 export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
   /** Description of the file for the operator. */
   readonly title: string;
-  /** In the order of the file. */
+  /** The entities, in the order of the file. */
   readonly wanted: Entities;
   /** The same entities by kind, each in the order of their ids. Absent if `wanted` is small enough to be sorted. */
   readonly byKind?: ReadonlyMap<string, Iterable<Wanted>>;
-  /** The file is not Quorate's own, so a cluster that cannot take configs yet gets the rest. */
+  /**
+   * Set if the file is not Quorate's own. If the cluster does not support configs yet, the rest of the file is then
+   * imported without them.
+   */
   readonly mayLoseConfigs?: true;
-  /** The file is one router's part of a model, so it may refer to entities that another such file will bring. */
+  /**
+   * Whether the file is one router's part of a model. It may then refer to entities that are in the file of another
+   * router.
+   */
   readonly isPart?: boolean;
   readonly leftOut: readonly Remark[];
   /** Entities that are imported with changes. */
   readonly changed: readonly Remark[];
   /** Remarks about the file as a whole. */
   readonly notes: readonly string[];
-  /** Set if the policies of the file may have had conditions that the file does not show. */
+  /**
+   * Set if the file's policies may have had conditions that the file omits, so that the import may grant more access.
+   */
   readonly mayWidenAccess?: true;
   /** Hash of all entities in a Quorate export. */
   readonly entitiesSha256: string | null;
@@ -49,7 +60,7 @@ export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
 
 export type AnySource = Source<Iterable<Wanted>>;
 
-/** For a cluster whose members do not all know configs. */
+/** Removes the configs from a source, for a cluster in which not all members support configs. */
 export function withoutConfigs(source: AnySource): AnySource {
   const why = 'the feature typed-config is not enabled in this cluster';
   const [wanted, leftOut, changed] = [[] as Wanted[], [...source.leftOut], [...source.changed]];

@@ -20,13 +20,13 @@ export interface Header {
   readonly meanings: readonly (Meaning | null)[];
   /** Number of columns that have a meaning. */
   readonly known: number;
-  /** The line of an earlier row that could be a header too, with rows below it that would be lost. */
+  /** The line number of an earlier row that could also be a header. The rows below that line would be lost. */
   readonly rivalLine?: number | undefined;
 }
 
-/** The header may follow a title, a date or an author. */
+/** Number of lines that are searched for the header, which may follow a title, a date or an author. */
 const headerRowsMax = 20;
-/** Only this much text, up to the end of its last line, is searched for each row. */
+/** Each candidate row is parsed from only this many characters, extended to the end of the line. */
 const searchedCharacters = 65_536;
 
 const allFields = [...new Set(Object.values(specFields).flatMap(Object.keys))];
@@ -37,7 +37,10 @@ const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ...Object.values(documentFields).map((field) => [simplified(titleOfField(field)), { what: 'field', field }] as const),
 ]);
 
-/** Many spreadsheets have a column "data" of their own, so the title of a field with nested JSON says so. */
+/**
+ * The column title for a field. A field with nested JSON gets the suffix "(JSON)", because many spreadsheets have an
+ * unrelated column "data".
+ */
 export function titleOfField(field: string): string {
   return Object.values(documentFields).includes(field) ? `${field} (JSON)` : field;
 }
@@ -47,9 +50,9 @@ function meaningOf(title: string): Meaning | null {
   return key === undefined ? (words.get(simplified(title)) ?? null) : { what: 'tag', key };
 }
 
-/** The columns that these cells would define; null if none of them names the entities. */
+/** Interprets these cells as a header. Returns null if there is neither a name column nor an id column. */
 export function columnsOf(cells: readonly string[]): Pick<Header, 'titles' | 'meanings' | 'known'> | null {
-  // Invisible characters come with text that is copied from a web page.
+  // Remove invisible characters, which are common in text that is copied from a web page.
   const titles = cells.map((cell) => cell.replaceAll(/\p{Cf}/gu, '').trim());
   const meanings = titles.map(meaningOf);
   if (!meanings.some((meaning) => meaning?.what === 'name' || meaning?.what === 'id')) return null;
@@ -57,7 +60,8 @@ export function columnsOf(cells: readonly string[]): Pick<Header, 'titles' | 'me
 }
 
 /**
- * The first row that names two known columns, else the first that names one; null if the text is not a table of entities.
+ * Finds the header, which is the first row with two known columns, or failing that the first row with one. Returns null
+ * if the text is not a table of entities.
  */
 export function findHeader(text: string): Header | null {
   let best: Header | null = null;

@@ -1,7 +1,7 @@
 /**
- * Reads a table with one entity per row: lists of routers and services from a spreadsheet, or a table from `quorate export`.
- * Columns are recognised by the names in the header row, which need not be the first. The operator sees how each column was
- * understood before anything is imported.
+ * Reads a table with one entity per row, such as a list of routers and services from a spreadsheet, or a table from
+ * `quorate export`. Columns are recognised by their titles in the header, which need not be the first row. The operator
+ * is shown how each column was interpreted before anything is imported.
  */
 import { documentFields, specFields } from '../../messaging/schemas/model.js';
 import { specValue, typeOfField } from '../presentation/spec-values.js';
@@ -13,12 +13,12 @@ import type { Remark, Source, Wanted } from './source.js';
 import { columnsOf, findHeader, type Header, type Meaning, separators } from './table-header.js';
 
 export interface TableSource extends Source {
-  /** Those of the notes that say what was ignored or assumed. */
+  /** The subset of `notes` that reports what was ignored or assumed. */
   readonly warnings: readonly string[];
 }
 
 /**
- * @param kind of every row, if the table has no column for it
+ * @param kind the kind of every row, if the table has no `kind` column
  * @throws QuorateError `import-invalid` with the line, its contents and the remedy
  */
 export function readTable(text: string, where: string, kind: string | undefined): TableSource {
@@ -53,7 +53,7 @@ class Table {
   /** The first row with the most cells, and the fewest cells of any row. */
   #widest: Row | null = null;
   #cellsMin = Number.POSITIVE_INFINITY;
-  /** The first of the rows at the end that could be a row of totals, or a remark below the table. */
+  /** The first row of a trailing group of rows that look like totals or remarks instead of entities. */
   #footer: { readonly line: number; readonly name: string } | null = null;
   #lastLine: number;
 
@@ -119,8 +119,9 @@ class Table {
   }
 
   /**
-   * Two stray quotes, as for inches, make one cell of all rows between them. A note of several lines looks the same, except that
-   * it has no kinds, numbers or booleans in the places of those columns.
+   * Rejects a cell that has swallowed other rows. Two stray quotes, such as inch marks, turn all rows between them into
+   * one cell. A genuine multi-line note looks the same, except that its lines have no kinds, numbers or booleans at the
+   * positions of those columns.
    */
   #refuseSwallowedRows({ line, cells }: Row): void {
     const { separator, meanings } = this.#header;
@@ -136,7 +137,7 @@ class Table {
       );
   }
 
-  /** Refuses a text that a spreadsheet has put in the place of the real one. */
+  /** Rejects a cell whose value a spreadsheet has replaced with a rounded number or a formula error. */
   #refuseSpoilt(cell: string, line: number): void {
     const keep = `If it is correct, write '${cell}.`;
     if (roundedNumber.test(cell))
@@ -149,7 +150,7 @@ class Table {
       this.#refuse(line, `"${cell}" is the error of a formula in a spreadsheet`, `Correct the cell. ${keep}`);
   }
 
-  /** Records what can be judged only beside the other rows. */
+  /** Records the properties of a row that can be checked only by comparison with the other rows. */
   #noteShape({ line, cells }: Row, name: string): void {
     const { titles, meanings } = this.#header;
     const filled = cells.flatMap((cell, at) => (cell.trim() === '' ? [] : at));
@@ -193,7 +194,7 @@ class Table {
     return words.some((word) => word !== '' && word.toLowerCase() === cells[nameAt]?.toLowerCase());
   }
 
-  /** Refuses a line that is no row of this table, but would become an entity. */
+  /** Rejects a line that is not a row of this table, but would otherwise be imported as an entity. */
   #refuseStrayLine({ line, cells }: Row): void {
     const [first = '', ...others] = cells;
     if (cells.every((cell) => /^\s*(?:[-=]{2,}\s*)?$/.test(cell)))
@@ -276,7 +277,7 @@ class Table {
     if (Object.values(documentFields).includes(field)) return this.#json(field, text, line);
     const type = typeOfField(field);
     if (type === 'texts') return text.split(/[\s,;|]+/).filter((each) => each !== '');
-    // Thousands and decimals are written with opposite signs in different countries.
+    // Countries use the point and the comma in opposite ways for thousands and decimals, so such a number is ambiguous.
     if (type === 'number' && /^[+-]?0*[1-9]\d{0,2}[.,]\d{3}$/.test(text))
       this.#refuse(
         line,
@@ -312,7 +313,8 @@ class Table {
         `"${this.#footer.name}" looks like a sum or a remark below the table`,
         'Delete the row. If it is an entity, move it up, or add a column `kind`.',
       );
-    // Some programs end every row with a separator. In a single row, it means that the cells have shifted.
+    // Some programs end every row with a separator. If only some rows have extra cells, their cells have probably
+    // shifted.
     if (this.#widest !== null && this.#widest.cells.length > this.#cellsMin)
       this.#refuse(
         this.#widest.line,
@@ -364,10 +366,13 @@ function linesNote(what: string, lines: readonly number[]): readonly string[] {
   return [`${lines.length === 1 ? 'line' : 'lines'} ${lines.slice(0, linesNamedMax).join(', ')}${more}: ${what}`];
 }
 
-/** How spreadsheets save numbers of more than eleven digits, such as serial numbers. */
+/** Matches the notation in which spreadsheets save numbers of more than eleven digits, such as serial numbers. */
 const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
 
-/** Usual names of a spreadsheet's row of totals, and a database's count of rows. A router may have such a name, too. */
+/**
+ * Matches the usual labels of a spreadsheet's totals row, and the row count that a database prints. A router may also
+ * have such a name.
+ */
 const footerName =
   /^(?:(?:grand |sub)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?)(?::.*| \(.*\))?|\(\d+ rows?\b.*\))$/i;
 

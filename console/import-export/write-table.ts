@@ -1,6 +1,6 @@
 /**
- * Writes the model as a table for spreadsheets, with one column for each field and tag. Texts survive when the spreadsheet saves
- * the table again.
+ * Writes the model as a table for spreadsheets, with one column for each field and tag. Text values are preserved when
+ * a spreadsheet saves the table again.
  */
 import type { Entity } from '../../messaging/schemas/model.js';
 import { toJson } from '../presentation/serialize.js';
