@@ -1,4 +1,7 @@
-/** Asks for the words that confirm a change. Several words are quoted, so that it is clear without colour where they end. */
+/**
+ * Formats the text that must be typed to confirm a change. Several words are quoted, so that their end is clear without
+ * colour.
+ */
 export function quotedConfirmation(words: string): string {
   return words.includes(' ') ? `"${words}"` : words;
 }

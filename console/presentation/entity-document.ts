@@ -89,7 +89,7 @@ function invalid(message: string): QuorateError {
 
 export function entityYaml(entity: Entity): string {
   const { createdAt, updatedAt, ...rest } = entity;
-  // The times need no quotes, because a reader that takes them for timestamps is right.
+  // The timestamps are not quoted, because it is correct for a YAML parser to read them as timestamps.
   return `${toYaml(rest)}createdAt: ${new Date(createdAt).toISOString()}\nupdatedAt: ${new Date(updatedAt).toISOString()}\n`;
 }
 
@@ -146,7 +146,10 @@ function differs({ before, after }: FieldChange): boolean {
 const shownLengthMax = 160;
 const shownBeforeDifference = 20;
 
-/** Cuts the two texts of a change for one line, such that their first difference is shown. A config's value may have 64 KiB. */
+/**
+ * Truncates the old and the new text to one line each, so that their first difference stays visible. A config's value
+ * may be up to 64 KiB long.
+ */
 export function cutToDifference(before: string, after: string): readonly [string, string] {
   let same = 0;
   while (same < before.length && before[same] === after[same]) same += 1;
@@ -156,7 +159,7 @@ export function cutToDifference(before: string, after: string): readonly [string
   return [cut(before), cut(after)];
 }
 
-/** For reading: a change within nested data is given by its path, such as `spec.data.targets.0.port`. */
+/** Expands changes of nested data for display, into one change per path, such as `spec.data.targets.0.port`. */
 export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[] {
   return changes.flatMap((change) => {
     const { field, before, after } = change;

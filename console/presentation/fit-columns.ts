@@ -1,10 +1,13 @@
 /** Fits the columns of a table into a width, for the command line and the console. Pure. */
 
-/** What the columns of both kinds of table have in common. */
+/** The column properties that the command line's tables and the console's tables have in common. */
 export interface ColumnHead {
   readonly title: string;
   readonly align?: 'left' | 'right';
-  /** If the table does not fit, columns are left out, the highest number first. Columns without it stay. */
+  /**
+   * If the table does not fit, the columns with the highest `dropOrder` are dropped first. Columns without one are
+   * never dropped.
+   */
   readonly dropOrder?: number;
 }
 
@@ -28,7 +31,7 @@ export interface FitOptions<Column> {
   readonly gapBetween: (before: Column, column: Column) => number;
 }
 
-/** Leaves out columns until the others fit at their smallest widths, and then shares the free space among those. */
+/** Drops columns until the rest fit at their minimum widths, and then distributes the free space among them. */
 export function fitColumns<Column extends ColumnHead>(
   columns: readonly Column[],
   { width, rangeOf, gapBetween }: FitOptions<Column>,

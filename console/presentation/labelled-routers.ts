@@ -1,4 +1,7 @@
-/** Joins the routers that controllers hear with their entities, which hold their tags and role attributes. Pure. */
+/**
+ * Joins the routers that the controllers report with their entities, which contain their tags and role attributes.
+ * Pure.
+ */
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import type { Labels, Selector } from './selector.js';

@@ -1,6 +1,6 @@
 /**
- * Adds unfinished operations to the reasons of the cluster's health, and removes advice that would disturb them. Used by the
- * console and by `quorate status`.
+ * Adds a running or failed operation to the reasons of the cluster's health, and replaces advice that would interfere
+ * with a running operation. Used by the console and by `quorate status`.
  */
 import { worstFirst } from '../../messaging/health/judge.js';
 import type { Reason } from '../../messaging/health/reasons.js';
@@ -9,7 +9,7 @@ import { operationFailedMs } from '../state/limits.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
 
-/** `newest`: a failed operation is only reported if no later one was started. */
+/** Only the `newest` operation is considered, so a failed operation is reported only if no later one was started. */
 export function withOperation(
   reasons: readonly Reason[],
   newest: OperationView | undefined,
@@ -28,7 +28,7 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   if (finishedAt === null) {
     const step = [...operation.steps, ...operation.verifications].find(({ state: at }) => at === 'running');
     const sentence = `${title}, requested by ${requestedBy}, is running.`;
-    // Shows what the operation is waiting for, because that may be the operator.
+    // Show what the operation is waiting for, because it may be waiting for the operator.
     const waitsFor = step === undefined ? 'Watch it.' : step.detail === '' ? step.title : step.detail;
     const beginsWithId = [...controllersOf(operation), operation.runner].some((node) =>
       waitsFor.startsWith(`${node} `),
@@ -42,7 +42,7 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy, resumable: isResumable(operation) };
 }
 
-/** Reasons that an operation can cause on its controllers, and that disappear with it. */
+/** Reasons that an operation can cause on the controllers that it affects, and that clear when it ends. */
 const passing: ReadonlySet<string> = new Set([
   ...['member-silent', 'status-missing', 'out-of-contact', 'waits-to-join', 'removed-runs', 'stranger'],
   ...['takes-snapshot', 'lags'],
@@ -55,7 +55,10 @@ function controllersOf({ parameters }: OperationView): readonly unknown[] {
   return [given['node'], given['with'], given['to']];
 }
 
-/** A member is silent while it is upgraded, so do not advise removing it. */
+/**
+ * Replaces the remedy of a reason that the running operation has caused. For example, a member is silent while it is
+ * upgraded, and the operator must not be advised to remove it.
+ */
 function during(operation: OperationView, own: Reason, reason: Reason): Reason {
   const { parameters } = operation;
   const concerns = reason.node !== null && controllersOf(operation).includes(reason.node);

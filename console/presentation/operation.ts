@@ -1,6 +1,6 @@
 /**
- * What the command line and the console say about an operation: its findings, impact, steps and history. Both only lay these out.
- * A state or an outcome that only a newer version knows is shown as neutral. Pure.
+ * The texts that describe an operation: its findings, impact, steps and history. The command line and the console only
+ * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
 import type { ClusterFacts } from '../../messaging/health/members.js';
 import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
@@ -9,7 +9,7 @@ import { capital, formatCount, formatDuration, formatTime, plural } from './form
 import { ofName } from './of-name.js';
 import { operationTitle } from './workflow-names.js';
 
-/** A level, or `dim` for what needs no attention. */
+/** A level, or `dim` for text that needs no attention. */
 export type Emphasis = Level | 'dim';
 
 export interface Remark {
@@ -19,7 +19,10 @@ export interface Remark {
 
 export type Observation = Pick<ClusterFacts, 'connection' | 'now'>;
 
-/** The time up to which the cluster's state is known: without a connection, running operations must not appear to go on. */
+/**
+ * The time up to which the cluster's state is known. It stops at a disconnect, so that running operations do not appear
+ * to continue.
+ */
 export function knownUntil({ connection, now }: Observation): number {
   return connection.up ? now : connection.since;
 }
@@ -57,13 +60,13 @@ export interface ShownFinding {
   readonly outcome: Finding['outcome'];
   readonly level: Level;
   readonly sentence: string;
-  /** Empty if there is nothing to do. */
+  /** What the operator should do; empty if there is nothing to do. */
   readonly remedy: string;
 }
 
 const outcomeLevels: Readonly<Record<string, Level>> = { ok: 'ok', warn: 'warn', fail: 'bad' };
 
-/** Findings that say the same are shown once, because one missing controller fails many checks. */
+/** Merges identical findings into one, because a single missing controller fails many checks. */
 export function shownFindings(findings: readonly Finding[]): readonly ShownFinding[] {
   const groups = Map.groupBy(findings, ({ outcome, sentence, remedy }) => JSON.stringify([outcome, sentence, remedy]));
   return [...groups.values()].flatMap(([first, ...same]) => {
@@ -94,7 +97,9 @@ export interface ImpactRow {
   readonly name: string;
   readonly before: number;
   readonly after: number;
-  /** Null unless the row says how safe the cluster is, and changes. */
+  /**
+   * Whether the cluster becomes more or less fault tolerant. Null for the other rows, and if the value does not change.
+   */
   readonly trend: 'better' | 'worse' | null;
 }
 
@@ -121,11 +126,11 @@ const stepGlyphs: Readonly<Record<string, string>> = { pending: '·', running: '
 export interface ShownStep {
   readonly tone: Emphasis;
   readonly glyph: string;
-  /** Empty if the step has not begun. */
+  /** The step's duration; empty if the step has not begun. */
   readonly took: string;
 }
 
-/** `now`: the time up to which a running step is counted; null if only finished steps show a duration. */
+/** The duration of a running step is measured up to `now`. If `now` is null, only finished steps show a duration. */
 export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
   const tone = ofName(stepTones, state) ?? 'info';
   const until = finishedAt ?? (state === 'running' ? now : null);
@@ -146,7 +151,7 @@ export const resumptionSentences = {
 
 export interface TrailEntry {
   readonly text: string;
-  /** Null for the request itself. */
+  /** The level of the entry; null for the entry of the original request. */
   readonly level: Level | null;
 }
 

@@ -3,12 +3,15 @@ import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging
 import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './entity-document.js';
 import { plural } from './format.js';
 
-/** `240 routers, 1 service` */
+/** Formats counts as `240 routers, 1 service`. */
 export function countText(counts: readonly ChangeCount[]): string {
   return counts.map(({ kind, count }) => plural(count, kind)).join(', ');
 }
 
-/** `created 240 routers; deleted 1 service`. Verbs are given, because an undo is described before it happens. */
+/**
+ * Formats counts as `created 240 routers; deleted 1 service`. The verbs can be replaced, because an undo is described
+ * before it happens.
+ */
 export function countsText(
   counts: readonly ChangeCount[],
   verbs: Readonly<Record<ChangeCount['type'], string>> = { created: 'created', updated: 'updated', deleted: 'deleted' },
@@ -17,14 +20,17 @@ export function countsText(
   return [...groups].map(([type, same]) => `${verbs[type]} ${countText(same)}`).join('; ');
 }
 
-/** An undo of more than one entity is no single change. Empty for one entity. */
+/** Explains that an undo of several entities is not atomic. Empty for a single entity. */
 export function undoPartsText(total: number): string {
   return total > 1
     ? `These ${plural(total, 'change')} are made one after another. If that is interrupted, undo it again: it continues with the rest.`
     : '';
 }
 
-/** `updated router edge-1: cost 5 → 6`; `created 240 routers` for a command that changed several entities. */
+/**
+ * Describes a change, as in `updated router edge-1: cost 5 → 6`, or `created 240 routers` for a command that changed
+ * several entities.
+ */
 export function changeText(change: PastChange): string {
   const { counts, type, entity } = change;
   if (counts.reduce((sum, { count }) => sum + count, 0) > 1) return countsText(counts);
@@ -49,7 +55,7 @@ function between(before: Content | null, after: Content | null): readonly FieldC
   return fieldChanges(null, before).map((each) => ({ ...each, before: each.after, after: undefined }));
 }
 
-/** `cost 5 → 6`; `tags.site removed` */
+/** Describes the change of one field, as in `cost 5 → 6` or `tags.site removed`. */
 export function fieldText({ field, before, after }: FieldChange): string {
   const name = field.replace(/^spec\./, '');
   if (after === undefined) return `${name} removed`;
@@ -57,7 +63,7 @@ export function fieldText({ field, before, after }: FieldChange): string {
   return before === undefined ? `${name} ${is}` : `${name} ${was} → ${is}`;
 }
 
-/** Empty for a field that is not there. */
+/** Formats the value of a field; empty if the field is absent. */
 export function valueText(value: unknown): string {
   if (value === undefined) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);

@@ -1,4 +1,4 @@
-/** Turns the entities that routers reject into reasons for attention, for the console and `quorate status`. Pure. */
+/** Turns the entities that routers reject into health reasons, for the console and `quorate status`. Pure. */
 import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
@@ -7,7 +7,7 @@ import type { Rejections } from '../../messaging/schemas/rollout.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { plural } from './format.js';
 
-/** The status of the leader, or of the controller that serves alone. */
+/** The status of the leader, or of the standalone controller. */
 export function servingStatus(facts: ClusterFacts): NodeStatus | undefined {
   const isAlone = (record: Parameters<typeof isFresh>[1]) =>
     record.status.state === 'standalone' && isFresh(facts, record);
@@ -20,8 +20,9 @@ export function rejectingRouters(facts: ClusterFacts): number {
 }
 
 /**
- * @param rejecting the number of routers from the status, which is newer than `entities`
- * @param undoCommand the command that undoes a change, in the reader's spelling
+ * Adds the rejections to `reasons`.
+ * @param rejecting the number of rejecting routers according to the status, which is newer than `entities`
+ * @param undoCommand formats the command that undoes a change, in the syntax of the command line or of the palette
  */
 export function withRejections(
   reasons: readonly Reason[],

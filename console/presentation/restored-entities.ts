@@ -3,7 +3,7 @@ import type { OperationPlan } from '../../messaging/schemas/operations.js';
 
 const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as const;
 
-/** `restores service web`. The leader names up to 100 of each kind. */
+/** One line for each entity, such as `restores service web`. The leader lists up to 100 entities of each kind. */
 export function entityTexts({ entities }: Pick<OperationPlan, 'entities'>): readonly string[] {
   if (entities === undefined) return ['The leader runs an older version, which does not list them.'];
   if (entities.length === 0) return ['None would change.'];

@@ -1,7 +1,8 @@
 /**
- * Selects entities as `kubectl -l` does, for lists and the console's filter. Terms are separated by commas, and all must hold:
- * `site=berlin`, `site!=berlin`, `site in (berlin,paris)`, `site notin (berlin)`, `site`, `!site`, and for role attributes `#edge`
- * and `!#edge`. A key such as `spec.cost` or `spec.data.listen` names a field instead of a tag. Pure.
+ * Selects entities as `kubectl -l` does, for lists and the console's filter. Terms are separated by commas, and all
+ * must match: `site=berlin`, `site!=berlin`, `site in (berlin,paris)`, `site notin (berlin)`, `site`, `!site`, and for
+ * role attributes `#edge` and `!#edge`. A key such as `spec.cost` or `spec.data.listen` refers to a field instead of a
+ * tag. Pure.
  */
 import { QuorateError } from '../../messaging/errors.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
@@ -25,7 +26,10 @@ export function parseSelector(text: string): Selector {
   return (entity) => terms.every((term) => term(entity));
 }
 
-/** For a filter that also takes plain words: null unless the text is a valid selector with `=`, `#` or `in (…)`. */
+/**
+ * Parses a term of a filter that also accepts plain words. Returns null unless the text is a valid selector that
+ * contains `=`, `#` or `in (…)`.
+ */
 export function selectorIn(text: string): Selector | null {
   if (!/[=#]|in\s*\(/.test(text)) return null;
   try {
@@ -58,7 +62,7 @@ function parseTerm(term: string): Selector {
   return has(name, wanted, operator === '!=' || operator === 'notin');
 }
 
-/** A list has several values, and a missing tag or field has none. */
+/** The values of a tag or field: several for a list, and none if it is missing. */
 function valuesOf({ tags, spec }: Labels, name: string): readonly string[] {
   const inside = (value: unknown, at: string): unknown =>
     isJsonMap(value) && Object.hasOwn(value, at) ? value[at] : undefined;

@@ -1,6 +1,6 @@
 /**
- * Writes values as JSON and YAML that every reader understands in the same way, and that a terminal shows as text: control
- * characters and marks that change the writing direction are escaped.
+ * Writes values as JSON and YAML that all parsers read in the same way, and that are safe to print on a terminal.
+ * Control characters and marks that change the writing direction are escaped.
  */
 import { Document, type ScalarTag, visit } from 'yaml';
 import { escapedDocument, leftUnescaped } from '../../messaging/text/escapes.js';
@@ -10,7 +10,7 @@ export function toJson(value: unknown, indent?: number): string {
   return escapedDocument(JSON.stringify(value, null, indent));
 }
 
-/** Readers of YAML 1.1 take `1e-7` for a text, and `1.0e-7` for a number. */
+/** Writes `1e-7` as `1.0e-7`, because YAML 1.1 parsers read the former as a string. */
 const withExponent: ScalarTag = {
   tag: 'tag:yaml.org,2002:float',
   default: true,
@@ -21,8 +21,8 @@ const withExponent: ScalarTag = {
 };
 
 /**
- * Quotes texts such as `yes`, `NO` and `12:30`, which readers of YAML 1.1 take for booleans and numbers. Repeated objects are
- * written in full, because not every reader understands aliases.
+ * Quotes strings such as `yes`, `NO` and `12:30`, which YAML 1.1 parsers read as booleans and numbers. Repeated objects
+ * are written in full, because not every parser supports aliases.
  */
 export function toYaml(value: unknown): string {
   const document = new Document(value, {
@@ -39,8 +39,9 @@ export function toYaml(value: unknown): string {
 }
 
 /**
- * Only double quotes allow escapes. The library would also leave these without quotes: `=`, which has a type of its own in YAML
- * 1.1; a tab within a line, which PyYAML refuses; and lines of nothing but spaces, which a block loses.
+ * Whether a string must be double-quoted, which is the only style that allows escapes. It is also true for these
+ * strings, which the library would leave unquoted: `=`, which has its own type in YAML 1.1; a line with a tab, which
+ * PyYAML rejects; and lines of only spaces, which a block scalar loses.
  */
 function needsDoubleQuotes(text: string): boolean {
   const isBlank = text !== '' && text.trim() === '';

@@ -1,4 +1,7 @@
-/** Snapshots on the controllers, and their way to the leader before a restore. Pure. */
+/**
+ * Lists the snapshots on the controllers, and describes the transfer of a snapshot to the leader before a restore.
+ * Pure.
+ */
 import { QuorateError } from '../../messaging/errors.js';
 import type { ApiResult, SnapshotView } from '../../messaging/schemas/api.js';
 import { byText, formatBytes } from './format.js';
@@ -35,7 +38,7 @@ export type Staging =
   /** `isWorking`: the leader is busy with the file, although `progress` does not change. */
   | { readonly type: 'waiting'; readonly progress: string; readonly isWorking: boolean };
 
-/** What the leader's answer to `restore.stage` means. */
+/** Interprets the leader's answer to `restore.stage`. */
 export function stagingOf(
   { state, receivedBytes, node }: ApiResult<'restore.stage'>,
   file: { readonly name: string; readonly sizeBytes: number },

@@ -7,7 +7,10 @@ export function typeOfField(field: string): SpecFieldType | undefined {
   return types.get(field);
 }
 
-/** A value that cannot be converted stays unchanged, and the controller explains the refusal. */
+/**
+ * Converts a value to the field's type. A value that cannot be converted is returned unchanged, so that the controller
+ * rejects it with an explanation.
+ */
 export function specValue(field: string, given: unknown): unknown {
   if (given === null) return null;
   switch (types.get(field)) {
@@ -35,7 +38,7 @@ const truths: ReadonlyMap<string, boolean> = new Map([
   ...['false', 'no', 'n', 'off'].map((word) => [word, false] as const),
 ]);
 
-/** Turns a number or boolean back into the typed text: see console/typed-yaml.ts. */
+/** Converts a number or boolean back into the text that was typed. See console/typed-yaml.ts. */
 export function asText(given: unknown): unknown {
   return typeof given === 'number' || typeof given === 'boolean' ? String(given) : given;
 }

@@ -32,7 +32,7 @@ export function harmlessLines(text: string, kept = /([\n\t])/): string {
     .join('');
 }
 
-/** The text as it is shown, with only those characters whose width all terminals agree on. */
+/** Returns the text as it is displayed, without the characters on whose width terminals disagree. */
 export function clean(text: string): string {
   return ascii.test(text) ? text : harmless(text).replace(unsettled, '').normalize('NFC');
 }
@@ -42,7 +42,7 @@ export function cells(text: string): number {
   if (ascii.test(text)) return text.length;
   const known = widths.get(text);
   if (known !== undefined) return known;
-  // Measure each character alone, not each cluster: terminals give `น้ำ` two cells.
+  // Measure each code point instead of each grapheme cluster, because terminals use two cells for `น้ำ`.
   let width = 0;
   for (const character of clean(text).replace(withoutWidth, '')) width += eastAsianWidth(character.codePointAt(0) ?? 0);
   if (widths.size >= widthsMax) widths.clear();
@@ -81,7 +81,7 @@ export function cutMiddle(text: string, width: number): string {
   return `${taken(letters, head)}${ellipsis}${taken(letters.toReversed(), tail, true)}`;
 }
 
-/** As many graphemes as fit. */
+/** Joins as many graphemes as fit into `width`. */
 function taken(letters: readonly string[], width: number, turned = false): string {
   const kept: string[] = [];
   let used = 0;
@@ -134,7 +134,7 @@ function breakWord(word: string, width: number): readonly string[] {
   return [...pieces, piece];
 }
 
-/** Created on first use, because that takes a hundredth of a second. */
+/** Created on first use, because creating it takes about 10 ms. */
 let segmenter: Intl.Segmenter | undefined;
 
 function segmentsOf(text: string): Intl.Segments {

@@ -1,11 +1,10 @@
 /**
- * How an operation is called, whatever its workflow: made from its parameters, so that a workflow that a later version
- * brings has a name here too.
+ * Builds the title of an operation from its parameters, so that workflows that a later version adds also get a title.
  */
 import type { ParametersView } from '../../messaging/index.js';
 import { ofName } from './of-name.js';
 
-/** Where the name of the workflow alone does not say what is done. */
+/** Verbs for the workflows whose name alone does not describe the action. */
 const verbs: Readonly<Record<string, string>> = {
   transfer: 'transfer leadership',
   rollback: 'roll back',
@@ -21,7 +20,7 @@ const becomes: Readonly<Record<string, string>> = {
   'new-cluster': 'from',
 };
 
-/** The word before a parameter's value; those that are not named here stand with their own name. */
+/** The word that precedes a parameter's value. For a parameter that is not listed, its own name is used. */
 const prepositions: Readonly<Record<string, string>> = {
   node: '',
   name: '',
@@ -33,10 +32,13 @@ const prepositions: Readonly<Record<string, string>> = {
   leaveBehind: 'leaving behind',
 };
 
-/** Digests and sizes identify; they do not tell a person what is done. */
+/** Parameters that are omitted from titles, such as digests and sizes, because they do not describe the action. */
 const unnamed: ReadonlySet<string> = new Set(['workflow', 'sha256', 'sizeBytes', 'clusterIds', 'epoch']);
 
-/** `remove n3`: as the controllers say it, or made from the parameters where they are older and do not. */
+/**
+ * A title such as `remove n3`. Controllers supply it, except for older versions, for which it is built from the
+ * parameters.
+ */
 export function operationTitle(operation: { readonly parameters: ParametersView; readonly title?: string }): string {
   return operation.title ?? phraseOf(operation.parameters);
 }
@@ -56,7 +58,7 @@ function phraseOf(parameters: ParametersView): string {
   return [ofName(verbs, workflow) ?? wordsOf(workflow), ...phrases].join(' ');
 }
 
-/** `rollBack` and `roll-back` read as `roll back`. */
+/** Converts `rollBack` and `roll-back` to `roll back`. */
 function wordsOf(name: string): string {
   return name
     .replaceAll(/[-_]/gu, ' ')
@@ -64,7 +66,10 @@ function wordsOf(name: string): string {
     .toLowerCase();
 }
 
-/** The end of an id tells operations apart: those of one minute begin alike. */
+/**
+ * Shortens an id to its last characters, because the ids of operations from the same minute begin with the same
+ * characters.
+ */
 export function shortId(id: string): string {
   return id.slice(-8);
 }

@@ -21,8 +21,8 @@ export function backupState(row: MemberRow, now: number): Cell {
 }
 
 /**
- * The backup state of a silent controller is shown as past, and without a countdown, because the controller may not take the next
- * one.
+ * The backup state cell. For a controller whose status is stale, the state is shown in the past tense and without a
+ * countdown, because that controller may not make the next backup.
  */
 function backupAsHeard(row: MemberRow, facts: ClusterFacts): Cell {
   const cell = backupState(row, facts.now);

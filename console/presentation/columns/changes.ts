@@ -13,7 +13,7 @@ export const changeColumns = {
     widthMax: 14,
     names: true,
     cell: (row) => ({ text: formatPosition(row.position), tone: 'strong' }),
-    // Indexes begin anew after a migration, so the epoch comes first.
+    // Sort by the epoch first, because indexes restart after a migration.
     by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
   },
   when: {

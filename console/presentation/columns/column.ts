@@ -22,9 +22,9 @@ export interface ColumnLayout extends ColumnHead {
   readonly width: number;
   /** Largest width to which the column may grow; growing columns share the free space. */
   readonly widthMax?: number;
-  /** The column identifies the row, so it grows first and is cut in the middle. */
+  /** Whether the column identifies the row. Such a column grows first, and its text is truncated in the middle. */
   readonly names?: boolean;
-  /** The value changes constantly, so screen readers skip the column. */
+  /** Whether the value changes constantly. Screen readers skip such a column. */
   readonly restless?: boolean;
 }
 

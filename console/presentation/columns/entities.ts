@@ -4,7 +4,10 @@ import { formatTime } from '../format.js';
 import { type Labels, labelOf } from '../selector.js';
 import { type Column, type Columns, none, numberCell } from './column.js';
 
-/** The columns for entities of one kind. The columns of `tags` follow the name, and are the last to be left out. */
+/**
+ * The columns for entities of one kind. The columns for `tags` come after the name, and are dropped last on a narrow
+ * screen.
+ */
 export function entityColumns(kind: string, tags: readonly string[]): readonly Column<Entity>[] {
   const type = kind === 'config' ? [labelColumn('spec.type', 'Type', 1, itself)] : [];
   return [
@@ -39,7 +42,7 @@ export function labelColumn<Row>(
   };
 }
 
-/** `added`: the number of columns that stay when these are left out. */
+/** The remaining columns. `added` is the number of type and tag columns, which are dropped only after these. */
 function otherColumns(added: number): readonly Column<Entity>[] {
   const { id, version, updated, tags } = entityFieldColumns;
   return [

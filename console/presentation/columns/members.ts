@@ -4,11 +4,11 @@ import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../mess
 import { formatDuration } from '../format.js';
 import { type Cell, type Columns, none, numberCell, stateCell } from './column.js';
 
-/** Dims values older than two seconds; the last column shows their age. */
+/** Dims a value from a status that is older than two seconds. The last column shows the age of the status. */
 const said = (row: MemberRow, facts: ClusterFacts, cell: Cell): Cell =>
   row.record === null ? none : isFresh(facts, row.record) ? cell : { ...cell, tone: 'dim' };
 
-/** While the console is disconnected, it does not know the state of any member. */
+/** The state cell of a member. It is `unknown` while the console is disconnected. */
 export function memberState(row: MemberRow, connected = true): Cell {
   if (!connected) return stateCell('info', 'unknown', 'dim');
   const state = row.record?.status.state;
@@ -36,12 +36,14 @@ export function memberRole(row: MemberRow): Cell {
   return { text: row.raft?.role ?? 'voter' };
 }
 
-/** The role of a silent controller is shown as past, because it may have changed. */
+/**
+ * The role cell. If the controller's status is stale, the role is shown in the past tense, because it may have changed.
+ */
 function roleAsHeard(row: MemberRow, facts: ClusterFacts): Cell {
   const cell = memberRole(row);
   const stale =
     row.record !== null && row.raft !== null && row.membership !== 'none' && !row.led && !isFresh(facts, row.record);
-  // There is no room for "pre-candidate".
+  // The column is too narrow for "was pre-candidate".
   const role = row.raft?.role === 'pre-candidate' && row.membership === 'voter' ? 'candidate' : cell.text;
   return stale ? { text: `was ${role}`, tone: 'dim' } : cell;
 }
@@ -55,7 +57,10 @@ export function memberStanding(row: MemberRow): Cell {
   return { text: role === 'candidate' || role === 'pre-candidate' ? role : row.membership, tone: 'accent' };
 }
 
-/** Time since the leader last heard the member. For the leader itself, the command line prints the age of its status. */
+/**
+ * Time since the leader's last contact with the member. For the leader itself, the command line prints the age of its
+ * status.
+ */
 function contactCell({ progress, leads, ageMs }: MemberRow): Cell {
   const cell = progress?.lastContactMs == null ? none : { text: formatDuration(progress.lastContactMs) };
   return leads && ageMs !== null ? { ...cell, plain: formatDuration(ageMs) } : cell;
@@ -190,7 +195,8 @@ export const memberColumns = {
 } satisfies Columns<MemberRow, ClusterFacts>;
 
 function heard(ageMs: number | null): Cell {
-  // The controller may have been heard until just before this console was started.
+  // Show a dash instead of "never", because the controller may have been running until just before this console
+  // started.
   if (ageMs === null) return none;
   return ageMs <= staleAfterMs ? { text: 'now', tone: 'dim' } : { text: `${formatDuration(ageMs)}`, tone: 'warn' };
 }

@@ -15,8 +15,8 @@ export interface RouterReading {
 }
 
 /**
- * The newest change to the model that the leader has published. The leader's log index would not do, because the log holds more
- * than changes to the model.
+ * The position of the newest model change that the leader has published. The leader's log index cannot be used for
+ * this, because the log also contains entries that do not change the model.
  */
 export function newestChange(facts: ClusterFacts): Position | null {
   const status = leaderOf(facts)?.record.status;
@@ -46,7 +46,7 @@ export function routerSync(router: RouterView): Cell {
   return router.online ? stateCell('warn', 'behind') : stateCell('info', 'unknown', 'dim');
 }
 
-/** Only what a router has confirmed gets the glyph for success. */
+/** The level of each apply state. Only a change that the router has confirmed as applied is shown as a success. */
 export const applyLevels = {
   applied: 'ok',
   received: 'info',
@@ -54,7 +54,7 @@ export const applyLevels = {
   rejected: 'bad',
 } as const satisfies Record<ApplyState, Level>;
 
-/** What the router's program has done with the model. That is unknown while the router is offline. */
+/** Whether the router's program has applied the model. This is unknown while the router is offline. */
 export function routerApplied(router: RouterView): Cell {
   if (!router.online) return none;
   const reported = applyStateOf(router);
@@ -74,13 +74,13 @@ export function rejectionText({ applied }: RouterView): string {
   return `${newest.kind} ${newest.id}: ${newest.reason}${more}`;
 }
 
-/** Scripts get `unknown` for every offline router that is not in sync. */
+/** The sync state for the command line. Every offline router that is not in sync is reported as `unknown`. */
 function syncWord({ inSync, online, contents }: RouterView): string {
   if (inSync) return 'in sync';
   return online ? (contents ?? 'behind') : 'unknown';
 }
 
-/** Dims the values of an outdated list; its heading shows the age. */
+/** Dims a value if the list of routers is stale. The list's heading shows its age. */
 function asRead({ now, routers: { readAt } }: RouterReading, cell: Cell): Cell {
   return readAt !== null && now - readAt <= staleAfterMs ? cell : { ...cell, tone: 'dim' };
 }
