@@ -16,20 +16,23 @@ import { type Shell, startShell } from './shell.js';
 
 export interface ConsoleOptions {
   readonly client: ApiClient;
-  /** The connection of `client`, which also shows when the console is disconnected. The console does not close it. */
+  /** The connection that `client` uses. The console watches it for disconnects, but does not close it. */
   readonly connection: NatsConnection;
   readonly cluster: string;
-  /** Name of the operator, as in the client's `from`; shown, and recorded with operations. */
+  /** Name of the operator, as in the client's `from`. It is displayed, and recorded with operations. */
   readonly operator: string;
   /**
-   * Starts the console locked, so that nothing can be changed until `:unlock`. NATS permissions limit the operator in any case.
+   * Starts the console locked, so that nothing can be changed until `:unlock`. The operator's NATS permissions apply
+   * regardless.
    */
   readonly readOnly: boolean;
   /** Default: dark; none where NO_COLOR is set. */
   readonly theme?: ThemeName;
   /** Version of this program. */
   readonly version?: string;
-  /** Handles clicks and the wheel. The terminal then selects text only with Shift. Default: true. */
+  /**
+   * Whether to handle clicks and the wheel. If so, the terminal selects text only while Shift is held. Default: true.
+   */
   readonly mouse?: boolean;
   /** Default: the built-in keys. */
   readonly keymap?: Keymap | undefined;
@@ -60,7 +63,8 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
       origin: options.origin,
       operator: options.operator,
       version: options.version ?? '',
-      // Controllers take `UUID-2`, `UUID-3` and so on for the parts of one command, and would undo them together.
+      // Remove the dashes, because controllers treat the request ids `UUID-2`, `UUID-3` and so on as parts of one
+      // command, and would undo them together.
       nonce: randomUUID().replaceAll('-', ''),
       locked: options.readOnly,
       theme: options.theme ?? 'dark',
@@ -87,7 +91,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     save: saveFile,
     exportModel: (fileName) => exportModel(options, fileName),
     remember: (typed) => {
-      // Ignore errors: the palette's history is a convenience and not worth an alarm.
+      // Ignore errors, because the palette's history is only a convenience.
       if (historyPath !== undefined) kept = kept.then(() => writeHistory(historyPath, typed)).catch(() => undefined);
     },
   });
@@ -96,7 +100,8 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   let quit = (): void => {};
   let suspend = (work: () => Promise<void>): Promise<void> => work();
   try {
-    // Request the statuses before loading the screens, because each takes a tenth of a second.
+    // The shell has already requested the statuses. Load the screens meanwhile, because each of the two takes about 100
+    // ms.
     const { drawScreens } = await import('./draw.js');
     // Wait for the first answers. Drawing an empty frame first would only delay the useful one.
     await firstHeard(shell, firstFrameWaitMs);
@@ -111,7 +116,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   return next;
 }
 
-/** Resolves when a controller has been heard, or after `waitMs`. */
+/** Resolves when the first controller's status has arrived, or after `waitMs`. */
 function firstHeard(shell: Shell, waitMs: number): Promise<void> {
   const isHeard = (): boolean => shell.state().nodes.size > 0;
   if (isHeard()) return Promise.resolve();

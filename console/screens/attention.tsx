@@ -32,7 +32,7 @@ function quickFixLines(viewport: Viewport, { reason, number }: QuickFix): readon
   ];
 }
 
-/** Keys of the remedy: the menu, and the command's number in it. */
+/** The keys that run a quick fix: the key that opens the menu, followed by the fix's number. */
 export function quickFixSpans({ keyOf }: Viewport, number: number | null): Spans {
   return number === null ? [] : [{ text: ` ${keyOf('mend')}${number} `, tone: 'key' }];
 }

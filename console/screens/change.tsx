@@ -101,7 +101,7 @@ function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): re
   ];
 }
 
-/** Old and new value below each other, each with a sign, so that they are clear without colour. */
+/** Shows the old value above the new one, marked with `-` and `+` so that they can be told apart without colour. */
 export function changeOfField({ field, before, after }: FieldChange, width: number): readonly Spans[] {
   const shown = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
   return [

@@ -43,7 +43,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
   ];
 }
 
-/** Without the fields, which stand below. */
+/** The title of a change. It omits the changed fields, which are shown below it. */
 function changeTitle(change: PastChange): string {
   const { counts, type, entity } = change;
   return counts.reduce((sum, { count }) => sum + count, 0) > 1

@@ -91,7 +91,7 @@ function troubleLines(view: RouterView, width: number): readonly Spans[] {
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }
 
-/** The controllers that routers are told about: the leader's members with their addresses. */
+/** The controllers that are announced to routers: the leader's list of members, with their addresses. */
 function toldOf(facts: Facts): readonly Field[] {
   const leader = leaderOf(facts)?.record;
   if (leader === undefined) return [{ name: '-', value: 'no leader is heard', tone: 'warn' }];

@@ -11,7 +11,7 @@ const framesPerSecondMax = 1_000;
 
 export interface Drawing {
   readonly quit: () => void;
-  /** Leaves the terminal to another program while `work` runs, then draws everything again. */
+  /** Hands the terminal to another program while `work` runs, and then redraws everything. */
   readonly suspend: (work: () => Promise<void>) => Promise<void>;
   /** Resolves when the screens are closed and the terminal has been restored. */
   readonly ended: Promise<void>;
@@ -23,12 +23,12 @@ export function drawScreens(shell: Shell, { mouse }: { readonly mouse: boolean }
     suspend = given;
   };
   const app = <App shell={shell} onReady={onReady} mouse={mouse} />;
-  // Keys typed before now were echoed: erase them. From now on they wait for the screens, which read them.
+  // Erase any keys that were echoed so far. In raw mode, further keys are buffered until the screens read them.
   process.stdin.setRawMode(true);
   process.stdout.write('\r\u001b[K');
   const instance = render(app, {
     alternateScreen: true,
-    // A console always runs on a terminal, even if a variable says CI.
+    // The console always runs on a terminal, even if an environment variable indicates CI.
     interactive: true,
     incrementalRendering: true,
     maxFps: framesPerSecondMax,
@@ -63,24 +63,28 @@ interface AppProps {
 }
 
 /**
- * Turns automatic wrapping of full rows on or off. It is off while the screens are drawn: if the terminal shows a name wider than
- * calculated, only the end of that row is lost, and the rows below keep their place.
+ * Turns the terminal's automatic line wrapping on or off. It is off while the screens are drawn, so that if the
+ * terminal renders a name wider than calculated, only the end of that row is lost and the rows below do not move.
  */
 function wrapRows(wraps: boolean): void {
   process.stdout.write(wraps ? '\u001b[?7h' : '\u001b[?7l');
 }
 
-/** Turns mouse reports on or off, in the format without a limit on columns. */
+/** Turns mouse reports on or off. They use the SGR format, which has no limit on the column number. */
 function reportMouse(reports: boolean): void {
   const end = reports ? 'h' : 'l';
   process.stdout.write(`\u001b[?1000${end}\u001b[?1006${end}`);
 }
 
-/** Prepares the terminal for an editor. Node must stop reading from it, or it would take keys away from the editor. */
+/**
+ * Releases the terminal for an editor while `work` runs. Node must stop reading stdin, or it would consume the editor's
+ * keys.
+ */
 async function withTerminalReleased(mouse: boolean, work: () => Promise<void>): Promise<void> {
   wrapRows(true);
   if (mouse) reportMouse(false);
-  // Ink has just removed its listener. Pausing stops the reading only after Node has noticed that.
+  // Ink has just removed its stdin listener. `pause` stops the reading only after Node has processed that, so wait a
+  // turn.
   await nextTurn();
   process.stdin.pause();
   await nextTurn();

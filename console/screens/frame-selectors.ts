@@ -1,4 +1,4 @@
-/** Selects from the state what the frame around every screen shows. */
+/** Selects the data for the header and the footer from the state. */
 import { insecurityOf } from '../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../messaging/health/judge.js';
 import { type Binding, keysIn } from '../keys.js';

@@ -1,7 +1,7 @@
 /**
- * Decides when to draw, at most thirty frames a second. Frames for the operator's keys are drawn at once, but a thirtieth of a
- * second apart. Data from the cluster waits until a tenth of a second has passed without a frame, or is drawn together with a key
- * that comes shortly before.
+ * Decides when to draw, at no more than thirty frames a second. A key press is drawn at once, unless the previous key
+ * was drawn less than a thirtieth of a second ago. Data from the cluster is drawn a tenth of a second after the last
+ * frame, or together with a key press that comes shortly before that time.
  */
 import { frameMs, keyFrameMs } from '../state/limits.js';
 
@@ -13,10 +13,16 @@ export interface Frames {
 
 type Why = 'heard' | 'acted';
 
-/** Somewhat longer than the time between two frames for keys, because timers are late by different amounts. */
+/**
+ * Pending data is drawn with a key press if it is due within this time. It is somewhat longer than the time between two
+ * frames for keys, because timers fire with varying delays.
+ */
 const soonMs = 1.5 * keyFrameMs;
 
-/** @param draw never called after `stop`, nor within a call of `heard`; for `heard`, data from the cluster must be drawn too. */
+/**
+ * @param draw draws a frame. With the reason `heard`, it must also draw the pending data from the cluster. It is never
+ * called after `stop`, or synchronously from `heard`.
+ */
 export function paceFrames(draw: (why: Why) => void): Frames {
   const timers: Record<Why, NodeJS.Timeout | null> = { heard: null, acted: null };
   let drawnAt = Number.NEGATIVE_INFINITY;

@@ -1,4 +1,7 @@
-/** The history: a time line of events and incidents, and the details of one with what came before and after. */
+/**
+ * The history screens: a chronological list of events and incidents, and the details of one entry with its surrounding
+ * events.
+ */
 
 import { inSeconds, writesDuring } from '../../messaging/history/incidents.js';
 import { eventKeyOf } from '../../messaging/history/kinds.js';
@@ -22,7 +25,7 @@ export function historyLines(viewport: Viewport, history: HistoryData, row: Hist
   return 'incident' in row ? incidentLines(viewport, history, row) : eventLines(viewport, history, row);
 }
 
-/** Events shown before and after one. */
+/** Number of events that are shown before and after the selected event. */
 const aroundCount = 5;
 
 function eventLines(viewport: Viewport, history: HistoryData, row: EventRow): readonly Spans[] {
@@ -39,7 +42,7 @@ function eventLines(viewport: Viewport, history: HistoryData, row: EventRow): re
   ];
 }
 
-/** Time before and after an incident in which other events may have to do with it. */
+/** Events within this time before and after an incident are shown, because they may be related to it. */
 const aroundMs = 60_000;
 const aroundMax = 200;
 
@@ -88,7 +91,7 @@ function eventsOf(history: HistoryData): readonly EventRow[] {
     .reverse();
 }
 
-/** Events with their distance from `zero`; those of `marked` stand out. */
+/** Lists events with their time relative to `zero`. Events whose keys are in `marked` are highlighted. */
 function timeLine(
   rows: readonly EventRow[],
   zero: number,

@@ -1,6 +1,6 @@
 /**
- * Chooses the screen for the state, and gives it the data that it shows. Screens show only what controllers reported, and the
- * age of anything older than two seconds.
+ * Chooses the screen for the current state, and passes it the data that it shows. Screens show only data that
+ * controllers have reported, and show its age if it is older than two seconds.
  */
 import { Text } from 'ink';
 import { judgeHealth } from '../../messaging/health/judge.js';

@@ -55,7 +55,7 @@ const mouseButtons: Readonly<Record<string, MousePress['button']>> = {
   '65': 'wheel-down',
 };
 
-/** Name of a control character that arrived together with other keys, because Ink does not separate these. */
+/** The key name of a control character that arrived in one chunk with other keys. Ink does not split such chunks. */
 function controlName(text: string): string | null {
   const code = text.charCodeAt(0);
   const letter = code >= 1 && code <= 26 ? `ctrl-${String.fromCharCode(code + 96)}` : null;

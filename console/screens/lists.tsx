@@ -85,7 +85,8 @@ export function Operations({ pane, operations, connected }: Props<{ operations: 
   const info: Span[] = [
     { text: `${formatCount(byId.size)} known, ${formatCount(running)} running`, tone: running > 0 ? 'info' : 'dim' },
   ];
-  // While connected, the console hears of each step of an operation, so an age would say nothing.
+  // Show the age only after an error or a disconnect. Otherwise the console receives every step of an operation, so the
+  // list is always current.
   if (error !== null || !connected) {
     const age = readAt === null ? 'never read' : `read ${formatDuration(now - readAt)} ago`;
     info.push({ text: `  ${glyphs.warn} ${age}${error === null ? '' : `: ${error.message}`}`, tone: 'warn' });

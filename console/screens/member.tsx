@@ -93,7 +93,7 @@ function bringBackFields(id: string): readonly Field[] {
   ];
 }
 
-/** The leader's information about a controller that this console has never heard. */
+/** The leader's information about a controller from which this console has never received a status. */
 function hearsayFields(facts: Facts, { id, progress }: MemberRow): readonly Field[] {
   const member = leaderOf(facts)?.record.status.members.find((each) => each.id === id);
   return [

@@ -23,7 +23,7 @@ interface MetricsProps {
   readonly facts: Facts;
   /** The controller to show; null: the leader. */
   readonly wanted: string | null;
-  /** Index of the time span. */
+  /** Index of the charts' time span in `windowsMinutes`. */
   readonly window: number;
 }
 

@@ -13,7 +13,7 @@ import { sentenceLines, TextScreen } from './text.js';
 
 interface NewControllerProps {
   readonly facts: Facts;
-  /** The member whose place the new controller takes. */
+  /** The member that the new controller replaces. */
   readonly replaces: string | null;
 }
 
@@ -24,7 +24,7 @@ export function NewController({ facts, replaces }: NewControllerProps) {
   return <TextScreen lines={[title, ...stepLines(facts, replaces, viewport)]} />;
 }
 
-/** The command for a cluster that was set up by hand, with the connection that the leader uses. */
+/** The start command for a cluster that was set up by hand. It uses the leader's connection settings. */
 function startByHand(facts: Facts): string {
   const { addresses = [], insecure = [] } = leaderOf(facts)?.record.status ?? {};
   return startCommand({

@@ -147,7 +147,10 @@ export function Menu({ title, entries, cursor }: MenuProps) {
 /** Smallest width for the typed form of a command in a menu. */
 const wordsWidthMin = 22;
 
-/** Independent of the results, so that nothing moves while the operator types. */
+/**
+ * The width of the titles in the palette. It does not depend on the results, so the layout does not shift during
+ * typing.
+ */
 function paletteTitleWidth(columns: number): number {
   return Math.min(56, Math.floor(columns * 0.6));
 }

@@ -38,7 +38,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   const viewport = useViewport();
   const columns = viewport.width;
   const { layout, lists, events } = data;
-  // Screen readers would repeat the constantly changing rates; the metrics screen has them.
+  // Hide the rates from screen readers, which would keep repeating them. They are available on the metrics screen.
   const spoken = useIsScreenReaderEnabled();
   const ratesWidth = layout.ratesPanel ? Math.floor(columns / 3) : 0;
   const membersWidth = layout.ratesPanel ? columns - ratesWidth - gapColumns : columns;
@@ -162,7 +162,7 @@ function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: nu
   ];
 }
 
-/** The last incident and how it ended, in the line below the controllers, which is empty otherwise. */
+/** Describes the last incident and how it ended. It uses the otherwise empty line below the controllers. */
 function incidentSpans({ keyOf }: Viewport, last: LastIncident | null): Spans {
   if (last === null) return [];
   const tone = last.lasts ? 'warn' : 'dim';
@@ -226,7 +226,7 @@ interface RouterCounts {
   readonly rejecting: number;
 }
 
-/** Caches the counts for each list that was read, so that they are not repeated for every frame. */
+/** Caches the counts for each list of routers, so that they are not recomputed for every frame. */
 const routerCounts = new WeakMap<RouterData['views'], RouterCounts>();
 
 function countRouters(views: RouterData['views']): RouterCounts {
@@ -242,7 +242,7 @@ function countRouters(views: RouterData['views']): RouterCounts {
   return counts;
 }
 
-/** Shows the age of data once it exceeds two seconds, and why it was not read again. */
+/** Shows the age of data once it exceeds two seconds, and the `problem` that prevented a refresh. */
 export function ageSpans({ now }: { readonly now: number }, readAt: number, problem: string | null): Spans {
   const age = now - readAt;
   if (age <= staleAfterMs) return [];

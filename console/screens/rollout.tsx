@@ -1,4 +1,4 @@
-/** The way of one change through the fleet: a bar with the counts, and the state on each router. */
+/** The progress of one change across all routers: a bar with the counts, and the state on each router. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../messaging/errors.js';
 import { isWithoutHistory } from '../../messaging/history/read.js';
@@ -17,7 +17,7 @@ import { ageSpans } from './overview.js';
 interface RolloutProps {
   readonly pane: Pane;
   readonly rollout: RolloutData;
-  /** What the change did; empty if the console does not know. */
+  /** Description of the change; empty if the console does not know it. */
   readonly what: string;
   readonly routers: RouterData;
 }
@@ -51,7 +51,7 @@ export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
 
 function problemSpans(error: WireError | null): Spans {
   if (error === null) return [];
-  // A leader of an older release refuses this request in the same way as one for the history.
+  // A leader of an older release rejects this request with the same error as a request for the history.
   const text = isWithoutHistory(error)
     ? 'The leader runs an older version, which does not follow changes.'
     : error.message;
@@ -67,7 +67,7 @@ const fills: readonly (readonly [RolloutState, string])[] = [
   ['offline', '·'],
 ];
 
-/** A single router among thousands still gets one cell. */
+/** The bar of the counts. Every state that occurs gets at least one cell, even for a single router among thousands. */
 function barSpans({ counts }: Rollout, width: number): Spans {
   const present = fills.filter(([state]) => counts[state] > 0);
   const total = present.reduce((sum, [state]) => sum + counts[state], 0);

@@ -1,4 +1,4 @@
-/** Selects from the state what the screens with lists, the overview and the menus show. */
+/** Selects the data for the list screens, the overview and the menus from the state. */
 import { formatPosition, type Position } from '../../messaging/position.js';
 import { changeText } from '../presentation/past-changes.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
@@ -50,7 +50,10 @@ export function menuOf(state: State, items: readonly MenuItem[]): readonly MenuE
   return items.map(({ command: id, digit }) => ({ id, digit, command: findCommand(state, id) }));
 }
 
-/** What the change of the rollout did; empty if the console has neither listed nor heard it. */
+/**
+ * Describes the change whose rollout is shown; empty if it is neither in the list of changes nor among the known
+ * events.
+ */
 export function followedChange({ rollout, changes, history }: State): string {
   const position = rollout.value?.position ?? rollout.of;
   const isFollowed = (other: Position): boolean => formatPosition(other) === formatPosition(position);

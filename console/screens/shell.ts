@@ -1,7 +1,7 @@
 /**
- * The console's connection to the outside world. The shell collects messages from the cluster, passes them to the reducer,
- * carries out the resulting effects, and tells the screens to draw. Messages from the cluster wait for the next frame
- * (frames.ts); keys are handled at once.
+ * The console's connection to the outside world. The shell collects messages from the cluster, passes them to the
+ * reducer, performs the resulting effects, and triggers redraws. Messages from the cluster are queued until the next
+ * frame (frames.ts), while keys are handled at once.
  */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
@@ -24,7 +24,7 @@ export interface Shell {
 }
 
 export interface ShellOptions {
-  /** The other clusters; null: the console shows only one. */
+  /** Access to the other clusters; null if the console cannot switch clusters. */
   readonly clusters: Clusters | null;
   /** Closes the screens to switch to the cluster of this context. */
   readonly leaveFor: (name: string) => void;
@@ -44,8 +44,8 @@ export interface ShellOptions {
 }
 
 /**
- * How long to accept answers to the first question. On a busy machine, loading the screens may take most of this time, and
- * nothing is read meanwhile.
+ * How long to accept answers to the initial status request. On a busy machine, loading the screens may take most of
+ * this time, during which no answers are read.
  */
 const collectMs = 2_000;
 
@@ -89,32 +89,35 @@ class Stepper {
     return this.#stopped;
   }
 
-  /** For actions of the operator: handled and drawn at once. */
+  /** Handles an action of the operator, and draws it at once. */
   act(message: Message): void {
     this.#step([message]);
     this.#frames.acted();
   }
 
-  /** Handled at once, because the next page of a long list depends on it, but drawn with the next frame. */
+  /**
+   * Handles an answer at once, because the request for the next page of a long list depends on it. It is drawn with the
+   * next frame.
+   */
   answer(message: Answer): void {
     this.#step([message]);
     this.#frames.heard();
   }
 
-  /** Handled and drawn with the next frame. */
+  /** Queues a message from the cluster, which is handled and drawn with the next frame. */
   hear(message: Message): void {
     this.#heard.push(message);
     this.#frames.heard();
   }
 
   hearEvent(event: QuorateEvent): void {
-    // The reducer keeps no more events than this.
+    // Drop the oldest event, because the reducer keeps no more than `eventsMax` anyway.
     if (this.#events.length >= eventsMax) this.#events.shift();
     this.#events.push(event);
     this.#frames.heard();
   }
 
-  /** Lets the time advance without any message. */
+  /** Schedules a frame, so that the time advances even if no message arrives. */
   tick(): void {
     this.#frames.heard();
   }
@@ -146,7 +149,10 @@ class Stepper {
   }
 }
 
-/** Subscribes to everything that controllers publish, and to changes of the connection. Returns a function that ends this. */
+/**
+ * Subscribes to everything that controllers publish, and to changes of the connection. Returns a function that
+ * unsubscribes.
+ */
 function listen(options: ShellOptions, stepper: Stepper): () => void {
   const { client, connection, clusters } = options;
   const stops = [
@@ -155,7 +161,8 @@ function listen(options: ShellOptions, stepper: Stepper): () => void {
     client.watchOperations((operation) => stepper.hear({ type: 'operation', operation })),
   ];
   const ticking = setInterval(() => stepper.tick(), tickMs);
-  // The contexts are known by name at once, so that they can be typed; their health is checked when they are shown.
+  // Load the names of the contexts now, so that they can be typed in the palette. Their health is checked only when
+  // they are shown.
   if (clusters !== null) stepper.hear({ type: 'contexts', views: clusters.list() });
   void collect(options, stepper);
   void followConnection(connection, stepper);
@@ -173,7 +180,10 @@ async function followConnection(connection: NatsConnection, stepper: Stepper): P
   }
 }
 
-/** Runs at the start and after each reconnect, when the permissions may have changed too. */
+/**
+ * Requests all statuses and checks the operator's access. It runs at the start and after each reconnect, because the
+ * permissions may have changed.
+ */
 async function collect({ client, connection, initial }: ShellOptions, stepper: Stepper): Promise<void> {
   const statuses = client
     .collectStatus(collectMs, (status) => stepper.hear({ type: 'status', status }))

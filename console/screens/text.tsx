@@ -14,7 +14,7 @@ interface TextScreenProps {
   readonly height?: number;
 }
 
-/** A text longer than the screen shows which of its lines are visible. */
+/** Draws scrollable lines. If they do not all fit, the last row shows which of them are visible. */
 export function TextScreen(props: TextScreenProps) {
   const viewport = useViewport();
   const { lines, top = viewport.scroll, height = viewport.height } = props;

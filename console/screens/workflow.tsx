@@ -26,7 +26,7 @@ import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
 import { keyLine, sentenceLines, TextScreen } from './text.js';
 
-/** What the record of an operation is drawn from. */
+/** The parts of the state that are needed to draw the record of an operation. */
 export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'cluster' | 'origin'>;
 
 interface WorkflowProps {
@@ -46,7 +46,7 @@ export function Workflow({ dialog, target, records }: WorkflowProps) {
   );
 }
 
-/** The progress before a restore: the leader needs the file before it can run the checks. */
+/** Shows the transfer of the file before a restore. The leader needs the file before it can run the checks. */
 export function Preparing({ dialog }: { readonly dialog: PreparingOverlay }) {
   const viewport = useViewport();
   const { width } = viewport;
@@ -174,7 +174,7 @@ export function watchingLines(
   return recordLines(viewport, records, id, problem, (operation) => nextLines(viewport.keyOf('actions'), operation));
 }
 
-/** @param next the commands that are still available for the operation. */
+/** @param next returns the lines for the commands that are still available for the operation */
 function recordLines(
   viewport: Viewport,
   records: Records,
@@ -203,7 +203,7 @@ export function OperationScreen({ records, id }: { readonly records: Records; re
   return <TextScreen lines={watchingLines(useViewport(), records, id, [])} />;
 }
 
-/** For a restore: the key that lists the entities it would change, or the list. */
+/** For a restore, shows the entities that it would change, or the hint for the key that lists them. */
 function entityLines(viewport: Viewport, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
   if (plan.entities === undefined || plan.entities.length === 0) return [];
   const key = viewport.keyOf('entities');

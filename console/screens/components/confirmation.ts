@@ -11,16 +11,16 @@ import type { Viewport } from './viewport.js';
 
 /** The cluster that a dialog would change. */
 export interface Target extends Pick<State, 'cluster' | 'origin'> {
-  /** Why this operator may change nothing, whatever the state of the cluster; null if there is no such reason. */
+  /** Why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
   readonly withheld: string | null;
   /** Why nothing can be changed now; null if changes are possible. */
   readonly barred: string | null;
 }
 
-/** A shorter piece of a path says nothing. */
+/** Minimum width for the origin of the cluster's name. A shorter fragment of a path would be meaningless. */
 const sourceWidthMin = 12;
 
-/** On a narrow screen the question gets shorter, so that the operator still sees the answer. */
+/** The confirmation prompt. It is shortened on a narrow screen, so that the operator's input stays visible. */
 export function confirmationSpans(
   { width }: Viewport,
   target: Target,

@@ -65,7 +65,7 @@ function filterSpans({ input, hasSelectors, applyKey, cancelKey }: Filter): Span
   ];
 }
 
-/** The most useful keys, as far as there is room. `?` shows all. */
+/** The hints for as many of the most useful keys as fit. `?` shows all keys. */
 function keySpans(bindings: readonly Binding[], right: Spans, width: number): Spans {
   const entries = bindings.toSorted((a, b) => footerRank(a) - footerRank(b));
   let left = width - 1 - widthOf(right);
@@ -86,7 +86,10 @@ function footerEntry({ keys, footer = '' }: Binding): Spans {
   ];
 }
 
-/** Keys that get room first: those that find the others or go back, then those that nobody would guess. */
+/**
+ * The priority of a key in the footer. Keys that reveal other keys or go back come first, then keys that are hard to
+ * guess.
+ */
 function needOf({ action }: Binding): number {
   if (['help', 'palette', 'back'].includes(action)) return 3;
   if (['actions', 'changes', 'undo'].includes(action)) return 2;

@@ -12,7 +12,7 @@ import { useViewport } from './viewport.js';
 export interface HeaderProps {
   readonly cluster: string;
   readonly mark: ContextMark;
-  /** Titles of the screens that lead to this one, and its own. */
+  /** Titles of the screens that lead to the current screen, followed by its own title. */
   readonly crumbs: readonly string[];
   readonly operator: string;
   readonly restriction: 'read-only' | 'locked' | null;
@@ -23,7 +23,7 @@ export interface HeaderProps {
 
 export function Header({ cluster, mark, crumbs, operator, restriction, health, insecurity }: HeaderProps) {
   const { width, now } = useViewport();
-  // Screen readers skip the clock, because reading it every second would drown everything else.
+  // Hide the clock from screen readers, because reading it every second would drown out everything else.
   const clock = useIsScreenReaderEnabled() ? '' : `  ${formatClock(now)} `;
   const left: Spans = [{ text: ' Quorate ', tone: 'heading' }, ...clusterSpans(cluster, mark), ...crumbSpans(crumbs)];
   const right: Spans = [
@@ -64,7 +64,10 @@ function healthSpans({ level, sentence, brief = sentence }: Health, width: numbe
   return [{ text: ' ' }, { text, tone: badgeTone(level) }];
 }
 
-/** The warning takes the place of an empty line, so that nothing moves. No key removes it. */
+/**
+ * The warning about an insecure connection. It replaces an empty line, so the layout does not shift. It cannot be
+ * dismissed.
+ */
 function insecuritySpans(sentence: string | null, width: number): Spans {
   return sentence === null ? [] : [{ text: ` ${glyphs.bad} ${sentence} `.padEnd(width), tone: 'badge-bad' }];
 }

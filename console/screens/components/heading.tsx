@@ -1,4 +1,4 @@
-/** The heading of a section: its title, information about the whole, and a rule up to the edge. */
+/** The heading of a section: its title, summary information, and a rule that extends to the right edge. */
 import { cells, cutMiddle } from '../../presentation/text.js';
 import { Line, type Spans, widthOf } from './line.js';
 
@@ -10,12 +10,12 @@ interface HeadingProps {
   readonly active?: boolean;
 }
 
-/** Smallest width of a title beside long information. */
+/** Minimum width of a title that is truncated to make room for long information. */
 const titleWidthMin = 34;
 const infoWidthMin = 20;
 
 export function headingSpans({ title, info = [], width, active = false }: HeadingProps): Spans {
-  // Cut the title instead of the information, and in the middle, because names often differ at the end.
+  // Truncate the title instead of the information. Do so in the middle, because names often differ at the end.
   const room = width - widthOf(info) - 2;
   const left: Spans = [
     {

@@ -2,7 +2,7 @@ import { graphemes } from '../../presentation/text.js';
 import type { TextInput } from '../../state/input/text-input.js';
 import type { Spans } from './line.js';
 
-/** A text field, with the cursor as an inverted cell. */
+/** A text field, with the cursor drawn as a thin bar. */
 export function inputSpans(input: TextInput): Spans {
   const parts = graphemes(input.text);
   const before = parts.slice(0, input.cursor).join('');

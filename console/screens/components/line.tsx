@@ -60,10 +60,13 @@ export function spokenText(spans: Spans): string {
     .trim();
 }
 
-/** A value that changes with each of the operator's actions. Screen readers then read the whole new text. */
+/**
+ * A value that changes with each action of the operator. When it changes, lines update their text for screen readers at
+ * once.
+ */
 export const SpokenFor = createContext<unknown>(null);
 
-/** Ages and positions, which change constantly by themselves. */
+/** Matches ages and positions, which change constantly without any action of the operator. */
 const passing = /<?\b\d+ (?:s|min|h|d)\b|\b[lr]\d+@\d+/gu;
 const saidAgainMs = 30_000;
 
@@ -90,7 +93,10 @@ function SpokenLine({ spans, selected = false }: LineProps) {
 const onlySpace = /^ *$/u;
 const hasGround = (tone: Tone): boolean => tone.startsWith('badge') || tone.startsWith('selected');
 
-/** Joins pieces that look the same, because each costs time in every frame. Half of the pieces are spaces between columns. */
+/**
+ * Merges adjacent spans that look the same, because each span costs time in every frame. Half of all spans are spaces
+ * between columns.
+ */
 export function joinedSpans(spans: Spans): Spans {
   const joined: Span[] = [];
   for (const span of spans) {

@@ -8,7 +8,7 @@ import { Lines } from './lines.js';
 import { filterSpans, TableView, useRowsInSight } from './table.js';
 import { useViewport, type Viewport } from './viewport.js';
 
-/** A list with the room that the layout gives it. */
+/** A list together with the space that the layout assigns to it. */
 export interface Pane {
   readonly list: ShownList;
   /** Number of rows of the list. */

@@ -1,4 +1,4 @@
-/** Lays out plans and operations for the screens. What they say comes from presentation/operation.ts. */
+/** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
 import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../messaging/index.js';
 import { capital } from '../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../presentation/operation.js';
@@ -67,7 +67,7 @@ export function trailLines(operation: OperationView, width: number): readonly Sp
   );
 }
 
-/** `now`: the time up to which a running step is counted. */
+/** The duration of a running step is measured up to `now`. */
 export function stepLines(title: string, steps: readonly StepRecord[], now: number, width: number): readonly Spans[] {
   if (steps.length === 0) return [];
   const linesOf = (step: StepRecord): readonly Spans[] => {

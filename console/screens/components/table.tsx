@@ -10,7 +10,7 @@ import type { ListView } from '../../state/state.js';
 import { Line, type Span, type Spans, spokenText } from './line.js';
 import { useViewport } from './viewport.js';
 
-/** A column with its index in the list, which stays when other columns are left out. */
+/** A column with its index in the list's full set of columns, which does not change when other columns are dropped. */
 type Placed = FittedColumn<ColumnLayout & { readonly index: number }>;
 
 const markWidth = 2;
@@ -36,8 +36,8 @@ function placeColumns(columns: readonly ColumnLayout[], width: number, rows: rea
 }
 
 /**
- * Number of rows that fit into `height`. For screen readers nothing is cut, so a row may take several lines; without this limit
- * the table would push the cluster's health out of the terminal.
+ * Number of rows that fit into `height`. For screen readers, rows are not truncated and may take several lines. Without
+ * this limit, the table would push the cluster's health off the screen.
  */
 export function useRowsInSight(list: ShownList, height: number): number {
   const { width } = useViewport();
@@ -145,7 +145,8 @@ export function filterSpans({ view: { filter, sort, marks }, columns, count, tot
 }
 
 /**
- * Tells in the heading how many rows are hidden, and the key that shows them all. If `width` is too small for that, only the key.
+ * The hint in a heading that shows how many rows are hidden, and the key that shows them all. If `width` is too small,
+ * only the key is shown.
  */
 export function moreSpans(list: ShownList, height: number, key: string, width: number): Spans {
   const hidden = list.count - height;

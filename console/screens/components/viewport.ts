@@ -1,4 +1,6 @@
-/** What every screen needs besides its own data: the room that it has, the time, and the keys for its hints. */
+/**
+ * The context that every screen needs besides its own data: the available space, the time, and the keys for its hints.
+ */
 import { createContext, useContext } from 'react';
 import { type Action, keysIn } from '../../keys.js';
 import { contextsOf, keyHere } from '../../state/input/keys.js';
@@ -14,7 +16,7 @@ export interface Viewport {
   readonly now: number;
   /** The operator's key for an action. */
   readonly keyOf: (action: Action) => string;
-  /** The keys of those actions that work on this screen. */
+  /** The keys for those of the given actions that are available on this screen. */
   readonly keysOf: (actions: readonly Action[]) => string;
 }
 
