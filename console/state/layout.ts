@@ -25,7 +25,7 @@ export interface FlashLines {
   readonly remedy: readonly string[];
 }
 
-/** The passing message, wrapped to several rows, because a remedy that is cut off is useless. */
+/** The flash message, wrapped to several rows, because a truncated remedy is useless. */
 export function flashLines({ view: { flash }, size }: State): FlashLines {
   if (flash === null) return { sentence: [], remedy: [] };
   const inRows = (text: string): readonly string[] => wrap(text, size.columns - flashIndent - 1).slice(0, flashRowsMax);
@@ -33,7 +33,7 @@ export function flashLines({ view: { flash }, size }: State): FlashLines {
 }
 
 export const flashIndent = 3;
-/** Limit for the sentence, and again for the remedy. */
+/** Maximum number of rows for the sentence, and separately for the remedy. */
 const flashRowsMax = 3;
 
 export function flashRows(state: State): number {
@@ -63,12 +63,15 @@ export function isDetailed(name: ListName): name is DetailedList {
   return detailedLists.some((each) => each === name);
 }
 
-/** With fewer rows than this, a list takes as many as it needs. */
+/** If fewer rows than this are available, the list gets as many as it needs, without reserving any for the details. */
 const sharedRowsMin = 20;
-/** Fewer rows of details tell too little. */
+/** The details are hidden if they would get fewer rows than this, which is too few to be useful. */
 const detailsRowsMin = 8;
 
-/** Rows for the details of the selected row: those that the list leaves free; on larger screens at least half. */
+/**
+ * Number of rows for the details of the selected row. They get the rows that the list leaves free, and at least half of
+ * the rows on larger screens.
+ */
 export function detailsRows(state: State, name: ListName): number {
   if (!isDetailed(name)) return 0;
   const { length } = shownRows<ListName>(state, name).rows;
@@ -121,7 +124,7 @@ function schedulesRows(state: State): number {
   return Math.max(1, Math.min(half, keepersOf(state).length));
 }
 
-/** A reason on the overview, wrapped like the passing message. */
+/** A reason on the overview, wrapped like the flash message. */
 export function reasonTexts({ sentence, remedy }: Reason, columns: number): FlashLines {
   return {
     sentence: wrap(sentence, columns - flashIndent - quickFixKeyWidth),
@@ -133,7 +136,7 @@ export function reasonTexts({ sentence, remedy }: Reason, columns: number): Flas
 const quickFixKeyWidth = 5;
 
 export interface OverviewCounts {
-  /** Rows of each reason, worst first. */
+  /** The number of rows that each reason needs, worst reason first. */
   readonly reasons: readonly number[];
   readonly members: number;
   readonly routers: number;
@@ -175,7 +178,7 @@ const gap = 1;
 export function overviewLayout(size: Size, body: number, counts: OverviewCounts): OverviewLayout {
   const beside = size.columns >= 110;
   const ratesPanel = size.columns >= 160 && body >= 30;
-  // With few reasons, the members may use the room.
+  // With few reasons, the members may use more of the screen.
   const share = counts.reasons.length <= 1 ? 2 : 3;
   const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.floor(body / share))));
   const membersHeight = ratesPanel ? Math.max(members, ratesRowsMin) : members;
@@ -190,7 +193,10 @@ export function overviewLayout(size: Size, body: number, counts: OverviewCounts)
   return { ...common, routers, events: Math.max(0, left - taken - 1) };
 }
 
-/** As many reasons as fit whole. The first is always shown, may take a row of the events, and is cut only beyond that. */
+/**
+ * Chooses as many reasons as fit completely. The first reason is always shown. It may take one row from the events, and
+ * is truncated only if that is not enough.
+ */
 function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewLayout, 'reasons' | 'reasonRows'> {
   let reasons = 0;
   let reasonRows = 0;

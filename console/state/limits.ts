@@ -7,9 +7,11 @@ export { readingSecondsMax as seriesMax } from '../../messaging/health/readings.
 export const firstFrameWaitMs = 100;
 
 export const eventsMax = 2_000;
-/** Events of the past: half of them those that incidents are made of. */
+/** Maximum number of past events. Half of them are reserved for the kinds of events that incidents consist of. */
 export const historyRowsMax = 2_000;
-/** New events are heard; reading again finds what a controller that was cut off had seen. */
+/**
+ * New events arrive by subscription. Polling the history only finds events that a disconnected controller had recorded.
+ */
 export const historyPollMs = 60_000;
 export const historyRetryMs = 5_000;
 /** Rows that may be marked in one list. */
@@ -26,25 +28,28 @@ export const inputLengthMax = 256;
 
 export const routersPageLimit = 500;
 export const entitiesPageLimit = 500;
-/** Shortest pause between two readings of the list of routers. */
+/** Minimum pause between two polls of the list of routers. */
 export const routersPollMs = 1_000;
 /**
- * Additional pause for each router. Listing ten thousand routers costs the leader half a second, for every open console. Routers
- * that come or go are reported at once by events.
+ * Pause for each router in the list, so that long lists are polled less often. Listing ten thousand routers costs the
+ * leader half a second for every open console. Routers that connect or disconnect are reported at once by events.
  */
 export const routersPollMsPerRouter = 1;
-/** Short enough that a list never becomes old enough to show its age. */
+/** Pause between two polls of the model. It is short enough that a list is not shown as stale between polls. */
 export const modelPollMs = 1_500;
-/** While routers are still applying a change, and afterwards. */
+/** Poll intervals of a rollout: while routers are still applying the change, and afterwards. */
 export const rolloutPollMs = 400;
 export const rolloutSettledPollMs = 1_000;
 export const rejectionsPollMs = 2_000;
-/** A selector makes the console read every entity of a kind. Each one lengthens the pause before the next reading. */
+/**
+ * Pause before the next poll for each entity that was read, because a selector makes the console read every entity of a
+ * kind.
+ */
 export const modelPollMsPerEntity = 0.3;
-/** Tags that the palette offers as columns. */
+/** Maximum number of tags that the palette offers as columns. */
 export const tagColumnsOfferedMax = 50;
 export const operationsPollMs = 5_000;
-/** An operation without news for this time is requested from the leader. */
+/** If no update of an operation arrives for this long, its record is requested from the leader. */
 export const operationSilentMs = 2_000;
 /** How long a failed operation stays among the reasons. */
 export const operationFailedMs = 3_600_000;
@@ -52,22 +57,22 @@ export const operationFailedMs = 3_600_000;
 export const retryMs = 1_000;
 export const pollTimeoutMs = 2_500;
 export const changeTimeoutMs = 10_000;
-/** An undo may consist of thousands of changes. */
+/** Timeout of an undo, which may consist of thousands of changes. */
 export const undoTimeoutMs = 60_000;
 export const changesShownMax = 200;
 /** The list of changes is read again only if the model has changed, and not more often than this. */
 export const changesPollMs = 5_000;
-/** Writing a large model takes a while. */
+/** Timeout of a request for a snapshot. It is long, because writing a large model takes a while. */
 export const snapshotTimeoutMs = 120_000;
 
 /** Snapshot files shown for all controllers together. */
 export const snapshotsMax = 1_000;
 export const snapshotsPollMs = 5_000;
-/** Interval of the questions about the progress of a file that is prepared for a restore. */
+/** How often to poll the progress of a file that is being prepared for a restore. */
 export const preparingPollMs = 500;
 
 export const flashMs = 6_000;
-/** Errors stay longer than other messages; any key removes them. */
+/** Warnings and errors stay longer than other flash messages. Any key dismisses them. */
 export const flashOfTroubleMs = 60_000;
 /** Longest delay before data from the cluster is drawn. */
 export const frameMs = 100;

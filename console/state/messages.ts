@@ -64,7 +64,9 @@ export type Request =
   | Changing<'model.update'>
   | Changing<'model.delete'>;
 
-/** A change is made only once, even if the request is repeated with the same id. */
+/**
+ * A request that changes the cluster. The change is made only once, even if the request is repeated with the same id.
+ */
 interface Changing<Verb extends ApiVerb> {
   readonly verb: Verb;
   readonly params: ApiParams<Verb>;

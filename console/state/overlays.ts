@@ -38,7 +38,10 @@ export type WorkflowPhase =
       readonly since: number;
       readonly requestId: string;
     }
-  /** `requestId` is set if the operation may have been started. A repeated request with this id starts it only once. */
+  /**
+   * `retry` is set if the operation may have been started. A repeated request with its id starts the operation only
+   * once.
+   */
   | {
       readonly step: 'refused';
       readonly during: 'plan' | 'start';
@@ -55,7 +58,7 @@ export type WorkflowPhase =
 export interface MenuItem {
   /** Id of the command. */
   readonly command: string;
-  /** The key that chooses it; null: it is chosen with the cursor. */
+  /** The digit key that chooses the item; null if it can be chosen only with the cursor. */
   readonly digit: number | null;
 }
 
@@ -78,7 +81,7 @@ export type Overlay =
       readonly lists?: boolean;
       readonly phase: WorkflowPhase;
     };
-/** A snapshot that is sent to the leader before the checks of a restore. */
+/** The dialog that is shown while a snapshot is sent to the leader, before the checks of a restore. */
 export interface PreparingOverlay {
   readonly kind: 'preparing';
   readonly number: number;
@@ -116,7 +119,7 @@ export type ChangePhase =
   | { readonly step: 'invalid'; readonly error: WireError }
   /** The dialog shows the differences and waits for the confirmation. */
   | { readonly step: 'shown' }
-  /** Somebody else changed the entity, so it is read again. */
+  /** The entity is being read again, because it was changed concurrently. */
   | { readonly step: 'reading' }
   | { readonly step: 'writing'; readonly since: number; readonly requestId: string }
   /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
@@ -128,11 +131,11 @@ export interface UndoOverlay {
   readonly kind: 'undo';
   /** Distinguishes answers for this dialog from those for a closed one. */
   readonly number: number;
-  /** Position of the change, as people write it. */
+  /** The position of the change, formatted as text. */
   readonly change: string;
-  /** Only this entity, not what else the same command changed. */
+  /** Whether to undo only this entity's change, and not the other changes of the same command. */
   readonly only: boolean;
-  /** Later changes up to this index may be overwritten; 0: none. */
+  /** Later changes up to this index may be overwritten. If it is 0, none may be. */
   readonly overwrite: number;
   readonly input: TextInput;
   readonly top: number;
@@ -143,7 +146,7 @@ export type UndoPhase =
   | { readonly step: 'planning'; readonly since: number }
   | { readonly step: 'planned'; readonly plan: UndoPlan }
   | { readonly step: 'undoing'; readonly plan: UndoPlan; readonly since: number; readonly requestId: string }
-  /** `retry` is set if the change may have been undone. A repeated request with this id undoes it only once. */
+  /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
   | {
       readonly step: 'refused';
       readonly error: WireError;

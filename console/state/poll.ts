@@ -1,4 +1,7 @@
-/** The state that every list shares which the console reads by repeated requests, because controllers do not publish it. */
+/**
+ * The polling state that is common to all data that the console requests repeatedly, because controllers do not publish
+ * it.
+ */
 import type { WireError } from '../../messaging/errors.js';
 import { pollTimeoutMs, retryMs } from './limits.js';
 import type { Effect, Request } from './messages.js';
@@ -6,11 +9,11 @@ import type { Effect, Request } from './messages.js';
 export interface Poll {
   /** Number of answers that have not arrived yet. */
   readonly pending: number;
-  /** When the last reading succeeded; null: not yet. */
+  /** When the last poll succeeded; null if none has. */
   readonly readAt: number | null;
-  /** The next reading does not begin before this time. */
+  /** The next poll does not start before this time. */
   readonly notBefore: number;
-  /** Why the last reading failed; null if it succeeded. */
+  /** Why the last poll failed; null if it succeeded. */
   readonly error: WireError | null;
 }
 
@@ -24,7 +27,7 @@ export function pollRequest(request: Request): Effect {
   return { type: 'request', timeoutMs: pollTimeoutMs, request };
 }
 
-/** Records an answer. The next reading begins after `pauseMs`. */
+/** Records an answer. The next poll starts after `pauseMs`. */
 export function answered<Data extends Poll>(data: Data, now: number, pauseMs: number): Data {
   return { ...data, pending: Math.max(0, data.pending - 1), readAt: now, notBefore: now + pauseMs, error: null };
 }

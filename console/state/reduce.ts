@@ -1,6 +1,6 @@
 /**
- * The console's reducer: a message and the state give the next state and the effects to carry out. Pure: time arrives as ticks
- * and answers as messages, so the same messages always lead to the same screen.
+ * The console's reducer. It takes the state and a message, and returns the next state and the effects to perform. It is
+ * pure: time arrives as ticks and answers arrive as messages, so the same messages always lead to the same screen.
  */
 
 import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';

@@ -33,19 +33,19 @@ export type Facts = Pick<State, keyof ClusterFacts>;
 
 export interface RouterData extends Poll {
   readonly views: readonly RouterView[];
-  /** Pages of the current reading. */
+  /** The pages received so far in the current poll. */
   readonly pages: readonly RouterView[];
 }
 
 /** The entities of the routers, which hold their tags. */
 export interface RouterEntities extends Poll {
   readonly entities: readonly Entity[];
-  /** Pages of the current reading; its number distinguishes its answers from those for the model's screen. */
+  /** The current poll and its pages so far. `number` distinguishes its answers from those for the model screen. */
   readonly reading: { readonly number: number; readonly pages: readonly Entity[] } | null;
 }
 
 export interface RolloutData extends Poll {
-  /** The change that is followed; null: whichever is the newest. */
+  /** The change that is followed; null to follow the newest change. */
   readonly of: Position | null;
   readonly value: Rollout | null;
 }
@@ -68,7 +68,7 @@ export interface EventRow {
 }
 
 export interface EventData {
-  /** Events, newest first, in limited number. */
+  /** The most recent events, newest first. Their number is limited. */
   readonly rows: readonly EventRow[];
   readonly heard: number;
   readonly duplicates: number;
@@ -78,28 +78,28 @@ export interface EventData {
   readonly counting: { readonly second: number; readonly count: number };
 }
 
-/** An incident in the time line of the history. */
+/** An incident as a row of the history. */
 export interface IncidentRow extends Omit<EventRow, 'event'> {
   readonly incident: Incident;
 }
 export type HistoryRow = EventRow | IncidentRow;
 
 export interface HistoryData extends Poll {
-  /** Events that incidents are made of, newest first, in limited number. */
+  /** The events that incidents consist of, newest first. Their number is limited. */
   readonly rare: readonly EventRow[];
-  /** Changes of the model, and routers that come and go. */
+  /** Model changes, and router connects and disconnects. */
   readonly frequent: readonly EventRow[];
   /** Time of the oldest event that the controllers keep. */
   readonly keptSince: number | null;
-  /** From this time on, no event was left out of an answer. */
+  /** The time from which the history is complete, that is, from which no answer omitted an event. */
   readonly completeSince: number;
-  /** One of the requests of the last reading has failed. */
+  /** Whether one of the requests of the last poll failed. */
   readonly isPartial: boolean;
 }
 
-/** The reading of the metrics that controllers measured before the console heard them. */
+/** The polling state for the metrics that controllers recorded before the console received their first status. */
 export interface PastMetrics extends Poll {
-  /** Controllers that have answered, or never will. */
+  /** Controllers that are not asked again, because they have answered or have rejected the request permanently. */
   readonly settled: readonly string[];
 }
 
@@ -115,7 +115,7 @@ export interface ModelData extends Poll {
   readonly selectors: readonly string[];
   readonly entities: readonly Entity[];
   readonly position: Position | null;
-  /** Pages of the current reading; its number distinguishes late answers. */
+  /** The current poll and its pages so far. `number` distinguishes its answers from late answers to an earlier poll. */
   readonly reading: { readonly number: number; readonly pages: readonly Entity[]; readonly read: number } | null;
   /** The controllers hold more entities than the console loads. */
   readonly more: boolean;
@@ -151,7 +151,7 @@ export const unreadChanges: ChangeList = {
   position: null,
 };
 
-/** Each controller has its own error. */
+/** The snapshots of each controller. Errors are recorded per controller. */
 export interface SnapshotData extends Poll {
   readonly byNode: ReadonlyMap<string, { readonly views: readonly SnapshotView[]; readonly error: WireError | null }>;
 }
@@ -178,7 +178,7 @@ export type ListName = (typeof listNames)[number];
 /** The operator's position in a list. The cursor follows a row by id when the row moves. */
 export interface ListView {
   readonly index: number;
-  /** Null: the first row, whichever it is. */
+  /** The id of the row under the cursor. If it is null, the cursor stays on whichever row is first. */
   readonly id: string | null;
   readonly top: number;
   readonly filter: string;
@@ -198,14 +198,14 @@ export type Place =
   /** Past changes of the model, or of one entity. */
   | { readonly screen: 'changes'; readonly of: ChangesOf }
   | { readonly screen: 'past-change'; readonly change: PastChange }
-  /** The way of a change through the fleet; null: of the newest change. */
+  /** The progress of a change across all routers. If `of` is null, the newest change is shown. */
   | { readonly screen: 'rollout'; readonly of: Position | null }
   | { readonly screen: 'events' }
   | { readonly screen: 'event'; readonly key: string; readonly row: EventRow }
   | { readonly screen: 'operations' }
   | { readonly screen: 'operation'; readonly id: string }
   | { readonly screen: 'attention' }
-  /** How to set up a host, in addition to the members or in place of one. */
+  /** Instructions for setting up a controller that is added to the cluster, or that replaces a member. */
   | { readonly screen: 'new-controller'; readonly replaces: string | null }
   | { readonly screen: 'metrics' }
   | { readonly screen: 'backups' }
@@ -225,7 +225,7 @@ export interface View {
   /** First visible line of a text screen. */
   readonly scroll: number;
   readonly overlay: Overlay | null;
-  /** A filter being typed; Esc restores the one before. */
+  /** The filter that is being typed. Esc restores the filter `before`. */
   readonly prompt: { readonly list: ListName; readonly input: TextInput; readonly before: string } | null;
   readonly flash: {
     readonly level: Level;
@@ -235,7 +235,7 @@ export interface View {
   } | null;
   /** The controller on the metrics screen; null: the leader. */
   readonly metricsOf: string | null;
-  /** Index of the charts' time span. */
+  /** Index of the charts' time span in `windowsMinutes`. */
   readonly metricsWindow: number;
   /** For each kind, the tags that the list of entities shows as columns. */
   readonly tagColumns: ReadonlyMap<string, readonly string[]>;
@@ -365,7 +365,9 @@ export function initialState({
   };
 }
 
-/** Requests are useless before any controller has been heard. */
+/**
+ * Whether requests may be sent. They are pointless while disconnected, or before any controller's status has arrived.
+ */
 export function mayAsk({ connection, nodes }: State): boolean {
   return connection.up && nodes.size > 0;
 }

@@ -1,7 +1,7 @@
 /**
- * Changes one entity from the console: the operator edits it, sees the differences and confirms by name. The change is written
- * only if nobody else has changed the entity meanwhile. After every refusal the operator returns to the edited text, so it is
- * never lost.
+ * Changes one entity from the console: the operator edits it, reviews the differences, and confirms by typing its name.
+ * The change is written only if the entity has not been changed concurrently. After a rejection, the operator can
+ * return to the edited text, so it is never lost.
  */
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../messaging/errors.js';
@@ -33,7 +33,10 @@ export function nameOf({ base, document }: ChangeOverlay): string {
   return base?.name ?? document?.name ?? '';
 }
 
-/** The text to type. A deletion names the action too, so that it is not confirmed in place of an edit. */
+/**
+ * The text that must be typed to confirm. For a deletion it includes the verb, so that a deletion is not mistaken for
+ * an edit.
+ */
 export function confirmationOf(dialog: ChangeOverlay): string {
   return dialog.aim === 'delete' ? `delete ${nameOf(dialog)}` : nameOf(dialog);
 }
@@ -42,7 +45,7 @@ export function beginUpdate(state: State, entity: Entity): Step<State> {
   return begin(state, { aim: 'update', entityKind: entity.kind, base: entity, text: entityYaml(entity) });
 }
 
-/** Outlines of the kinds whose fields are required. */
+/** Editor templates for the kinds that have required fields. */
 const specOutlines: ReadonlyMap<string, string> = new Map([
   ['config', 'spec:\n  # The name of a config type.\n  type: \n  data: {}\n'],
   [
@@ -120,7 +123,7 @@ function nameless(kind: string): WireError {
   return { code: 'invalid-config', message: `a new ${kind} needs a name`, remedy: 'Write it after `name:`.' };
 }
 
-/** Handles Enter: writes the change if the typed name matches exactly; otherwise says what is missing. */
+/** Handles Enter: writes the change if the typed confirmation matches exactly, and otherwise shows what to type. */
 export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> {
   if (dialog.phase.step !== 'shown') return [state, []];
   const barred = barredBy(state);
@@ -205,7 +208,10 @@ export function isUncertain(error: WireError): boolean {
   );
 }
 
-/** Continues after a refusal: repeats a request without an answer, or reads the entity again if somebody else changed it. */
+/**
+ * Retries after a failure. A request that got no answer is sent again. After a rejection, an existing entity is read
+ * again, because it may have been changed concurrently.
+ */
 export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
   const { phase, base } = dialog;
   if (phase.step === 'invalid') return editAgain(state, dialog);
@@ -220,8 +226,8 @@ export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
 }
 
 /**
- * Applies the operator's changes, field by field, to the newest version of the entity, and asks for a new confirmation. Other
- * changes that somebody else made are kept.
+ * Applies the operator's changes, field by field, to the newest version of the entity, and asks for a new confirmation.
+ * Concurrent changes to other fields are kept.
  */
 export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'model.get' }>): Step<State> {
   const dialog = changeOf(state);

@@ -1,6 +1,7 @@
 /**
- * Workflows that can be started now, with their parameters. The palette, the menus and the keys for remedies use this list. It
- * leaves out only what makes no sense; the leader's checks decide whether a workflow may run.
+ * The workflows that can be started now, with their parameters. The palette, the menus and the quick fixes use this
+ * list. It omits only workflows that make no sense in the current state; the leader's checks decide whether a workflow
+ * may run.
  */
 
 import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../messaging/health/members.js';
@@ -41,7 +42,7 @@ export function barredBy(state: State): string | null {
   return leaderOf(state) === null && !servesAlone(state) ? 'no leader is heard' : null;
 }
 
-/** The reason why this operator may change nothing, whatever the state of the cluster; null if there is none. */
+/** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
 export function withheldBy({ readOnly, locked, operator, keymap }: State): string | null {
   if (readOnly) return `${operator} has read-only access`;
   return locked ? `the console is locked; ${commandHint(keyFor(keymap, 'palette'), 'unlock')} first` : null;
@@ -83,7 +84,7 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
     workflow: 'transfer',
     to: id,
   });
-  // The palette says why this is impossible; the leader's own menu leaves it out.
+  // For the leader itself, the palette lists the transfer as blocked with the reason, and the leader's menu omits it.
   if (row.leads) offers.push({ ...transfer, node: null, blocked: `${id} leads already` });
   else if (rows.some((each) => each.leads) && membership === 'voter' && !row.silent) offers.unshift(transfer);
   return offers;

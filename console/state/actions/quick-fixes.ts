@@ -11,9 +11,9 @@ import type { State } from '../state.js';
 
 export interface QuickFix {
   readonly reason: Reason;
-  /** Id of a command; null: the console cannot help with this reason. */
+  /** Id of the command; null if the console has no command for this reason. */
   readonly command: string | null;
-  /** Number of the command in the menu of `m`. Several reasons may share one command. */
+  /** The command's number in the menu that `m` opens. Several reasons may share one command. */
   readonly number: number | null;
 }
 
@@ -41,7 +41,7 @@ export function quickFixesOf(state: State): readonly QuickFix[] {
   });
 }
 
-/** The commands in the menu of `m`, ordered by number. */
+/** The commands in the menu that `m` opens, ordered by number. */
 export function quickFixCommands(state: State): readonly string[] {
   const commands = quickFixesOf(state).flatMap(({ command, number }) =>
     command === null || number === null ? [] : [command],

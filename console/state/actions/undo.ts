@@ -19,7 +19,7 @@ export function mayTypeUndo({ phase }: UndoOverlay): boolean {
   return phase.step === 'planned' && phase.plan.mayRun && phase.plan.steps.length > 0;
 }
 
-/** Whether somebody changed an entity since, and nothing else stands in the way. */
+/** Whether the only obstacles to the undo are later changes of the same entities, which the operator may overwrite. */
 export function mayOverwrite({ phase }: UndoOverlay): boolean {
   return (
     phase.step === 'planned' && !phase.plan.mayRun && phase.plan.obstacles.every(({ later }) => later !== undefined)

@@ -1,6 +1,7 @@
 /**
- * Runs a workflow from the console: plan with checks and impact, confirmation by name, start, steps, verified result. The
- * confirmation can be typed only if no check failed. The leader decides whether an operation may run.
+ * Runs a workflow from the console. The dialog shows the plan with its checks and impact, asks for a typed
+ * confirmation, starts the operation, and shows its steps and the verified result. The confirmation can be typed only
+ * if no check failed. The leader decides whether an operation may run.
  */
 import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../messaging/index.js';
 import { keysIn } from '../../keys.js';
@@ -23,7 +24,10 @@ export function dialogOf(state: State): WorkflowOverlay | null {
   return state.view.overlay?.kind === 'workflow' ? state.view.overlay : null;
 }
 
-/** The text to type names the action as well as its target, so that `remove n3` is not confirmed in place of `replace n3`. */
+/**
+ * The text that must be typed to confirm. It includes the action as well as its target, so that `remove n3` is not
+ * mistaken for `replace n3`.
+ */
 export function wordsToConfirm({ phase }: WorkflowOverlay): string {
   return phase.step === 'planned' ? `${phase.plan.parameters.workflow} ${phase.plan.confirmation}`.trim() : 'cancel';
 }
@@ -70,7 +74,7 @@ export function watchOperation(state: State, operation: OperationView): Step<Sta
   const overlay: WorkflowOverlay = {
     kind: 'workflow',
     number,
-    // The operation exists, so nothing will be started.
+    // The aim is only a placeholder. The operation already exists, so nothing will be started.
     aim: { type: 'resume', operation: operation.id },
     parameters: operation.parameters,
     input: emptyInput,
@@ -84,7 +88,7 @@ function watching(state: State, operation: string): WorkflowPhase {
   return { step: 'watching', operation, askedAt: state.now, error: null };
 }
 
-/** Runs the checks again, or repeats a request without an answer. */
+/** Runs the checks again, or resends a request that got no answer. */
 export function askAgain(state: State, dialog: WorkflowOverlay): Step<State> {
   const { phase, aim } = dialog;
   if (aim.type !== 'cancel' && (phase.step === 'planned' || (phase.step === 'refused' && phase.during === 'plan'))) {
@@ -99,7 +103,7 @@ export function askAgain(state: State, dialog: WorkflowOverlay): Step<State> {
   return [state, []];
 }
 
-/** Handles Enter: starts the workflow if the typed name matches exactly; otherwise says what is missing. */
+/** Handles Enter: starts the workflow if the typed confirmation matches exactly, and otherwise shows what to type. */
 export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
   const { phase } = dialog;
   if (phase.step !== 'planned' && phase.step !== 'asking') return [state, []];
@@ -171,7 +175,7 @@ export function takeOperationRecord(state: State, answer: Extract<Answer, { verb
   ];
 }
 
-/** Requests the record of the shown operation after two seconds without news. */
+/** Requests the record of the shown operation if no update has arrived for two seconds. */
 export function pollOperation(state: State): Step<State> {
   const dialog = dialogOf(state);
   if (dialog === null || dialog.phase.step !== 'watching' || !state.connection.up) return [state, []];

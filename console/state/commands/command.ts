@@ -29,7 +29,7 @@ export function changing(
   return { id, title, words, changes: true, blocked, run };
 }
 
-/** As in menus elsewhere, dots mark a command that asks before it acts. */
+/** As in other programs' menus, an ellipsis marks a command that asks for confirmation before it acts. */
 export function shownTitle({ title, changes }: Pick<Command, 'title' | 'changes'>): string {
   return changes ? `${title} ...` : title;
 }

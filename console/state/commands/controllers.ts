@@ -44,7 +44,7 @@ const digits: Readonly<Partial<Record<string, number>>> = {
   promote: 6,
   upgrade: 7,
   snapshot: 8,
-  // Both make the controller a member, and no controller is offered both.
+  // These two can share a digit, because both make the controller a member and no controller is offered both.
   join: 9,
   migrate: 9,
 };

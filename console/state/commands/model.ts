@@ -1,4 +1,4 @@
-/** Commands that change, export and look back on the model. */
+/** Commands that change and export the model, and show its past changes. */
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -27,7 +27,10 @@ export function editHere(state: State): Step<State> {
   return entity === null ? flashed(state, 'info', 'There is no entity here.') : beginUpdate(state, entity);
 }
 
-/** Opens the changes of the entity under the cursor, or of the one whose screen is open; elsewhere those of the model. */
+/**
+ * Opens the changes of the entity under the cursor or on the screen. Without such an entity, it opens the changes of
+ * the whole model.
+ */
 export function openChanges(state: State): Step<State> {
   return showChanges(state, entityHere(state));
 }
@@ -45,7 +48,10 @@ function pastChangeHere(state: State): PastChange | null {
   return place.screen === 'changes' ? selectedRow(state, 'changes') : null;
 }
 
-/** Opens the rollout of the change under the cursor, or of the one whose screen is open; elsewhere that of the newest change. */
+/**
+ * Opens the rollout of the change under the cursor or on the screen. Without such a change, it opens the rollout of the
+ * newest change.
+ */
 export function openRollout(state: State): Step<State> {
   return open(state, { screen: 'rollout', of: pastChangeHere(state)?.position ?? null });
 }
@@ -53,7 +59,7 @@ export function openRollout(state: State): Step<State> {
 interface Undoable {
   readonly position: Position;
   readonly title: string;
-  /** Only the change of one entity, not the rest of its command. */
+  /** Whether to undo only the change of this entity, and not the rest of its command. */
   readonly only: boolean;
 }
 
@@ -62,7 +68,7 @@ function undoableHere(state: State): Undoable | null {
   if (followed !== undefined)
     return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
   const change = pastChangeHere(state);
-  // The list of one entity shows what happened to it; the rest of the command may be right.
+  // In the list of one entity's changes, undo only that entity, because the rest of the command may have been correct.
   return change && { position: change.position, title: changeText(change), only: state.changes.of !== null };
 }
 
@@ -73,7 +79,7 @@ export function undoHere(state: State): Step<State> {
     : beginUndo(state, here.position, here.only);
 }
 
-/** The change on the screen, and the changes that routers reject. */
+/** Undo commands for the change on the screen, and for the changes that routers reject. */
 function undoCommands(state: State): readonly Command[] {
   const rejected = state.rejections.entities.flatMap(({ kind, name, change }) =>
     change === null ? [] : [{ position: change, title: `the rejected change of ${kind} ${name}`, only: false }],

@@ -9,7 +9,7 @@ import type { State } from '../state.js';
 import { type Command, plain } from './command.js';
 import { setFilter } from './view.js';
 
-/** Words by which people look for a screen that has another title. */
+/** Additional search words for screens that operators may look for under another name. */
 const screenWords: Partial<Record<(typeof numbered)[number], string>> = { history: 'past timeline happened' };
 
 export function placeCommands(state: State): readonly Command[] {

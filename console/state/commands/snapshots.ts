@@ -66,7 +66,7 @@ function takeSnapshot(state: State, node: string): Step<State> {
   ]);
 }
 
-/** Shows the result as a passing message, because the operator may have moved to another screen. */
+/** Shows the result as a flash message, because the operator may have moved to another screen. */
 export function takeSnapshotAnswer(state: State, answer: Extract<Answer, { verb: 'snapshot.create' }>): Step<State> {
   if (!answer.outcome.ok) return [flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy), []];
   const { path, sizeBytes, position } = answer.outcome.value;

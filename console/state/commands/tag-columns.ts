@@ -8,7 +8,7 @@ import { type Command, plain } from './command.js';
 /** Caches the tags of a list, because the palette asks for its commands in every frame. */
 const tagsOfList = new WeakMap<readonly Entity[], readonly string[]>();
 
-/** The tags that most entities have. */
+/** The most common tags among the entities. */
 function tagsOf(entities: readonly Entity[]): readonly string[] {
   const known = tagsOfList.get(entities);
   if (known !== undefined) return known;

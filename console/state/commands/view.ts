@@ -67,7 +67,10 @@ export function setFilter(state: State, filter: string): State {
   return withView(state, { lists: { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } } });
 }
 
-/** The model may be larger than the loaded list, so it is read again with the filter. */
+/**
+ * Applies a filter to the current list. The model is read again with the filter, because it may be larger than the
+ * loaded list.
+ */
 export function applyFilter(state: State, filter: string): Step<State> {
   const narrowed = setFilter(state, filter);
   return listOf(state) === 'model' ? filterModel(narrowed, filter) : [narrowed, []];

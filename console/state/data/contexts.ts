@@ -1,4 +1,4 @@
-/** The list of other clusters, one per context, with their health; and switching to one of them. */
+/** Lists the other clusters, one per context, with their health, and switches to one of them. */
 import type { ContextMark } from '../../cli/config/contexts.js';
 import { type Column, none } from '../../presentation/columns/column.js';
 import { glyphs, type Tone } from '../../theme.js';
@@ -7,7 +7,7 @@ import { flash, flashed } from '../input/navigation.js';
 import type { Answered, Step } from '../messages.js';
 import { placeOf, type State } from '../state.js';
 
-/** `cluster prod (context prod)`, for questions and answers about a change. */
+/** Names the cluster in prompts and results of a change, as in `cluster prod (context prod)`. */
 export function clusterText({ cluster, origin: { from } }: Pick<State, 'cluster' | 'origin'>): string {
   return from === '' ? `cluster ${cluster}` : `cluster ${cluster} (${from})`;
 }
@@ -31,7 +31,7 @@ export function takeLook(state: State, { name, look }: Extract<Answered, { type:
   return { ...state, contexts: { ...state.contexts, rows } };
 }
 
-/** The console leaves this cluster only after the other one has answered. */
+/** Switches to another context. The console leaves the current cluster only after the other cluster was reached. */
 export function switchTo(state: State, name: string): Step<State> {
   if (name === state.origin.context) return flashed(state, 'info', `You are already using ${name}.`);
   return flashed(state, 'info', `Connecting to ${name} ...`, [{ type: 'switch', name }]);

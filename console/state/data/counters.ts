@@ -1,4 +1,6 @@
-/** Descriptions of the counters that controllers and routers report, because counter names are made for programs. */
+/**
+ * Descriptions of the counters that controllers and routers report, because the counter names are not self-explanatory.
+ */
 const controllerCounters: Readonly<Record<string, string>> = {
   committed: 'log entries committed and applied',
   elections: 'elections started by it',
@@ -43,13 +45,16 @@ const routerCounters: Readonly<Record<string, string>> = {
 export interface CounterText {
   readonly count: number;
   readonly text: string;
-  /** The counter stands for refusals, losses or errors, and is not 0. */
+  /** Whether the counter counts rejections, losses or errors, and is above 0. */
   readonly isTrouble: boolean;
 }
 
 const troubling = /refused|error|dropped|givenup|undecodable|overflow|conflict|badrepl|rejected/iu;
 
-/** Counters of problems come first. Unknown counters of newer versions are shown by their own names. */
+/**
+ * Describes the counters, with those that indicate problems first. Unknown counters of newer versions are shown by
+ * name.
+ */
 export function countersInWords(
   counters: Readonly<Record<string, number>>,
   of: 'controller' | 'router',

@@ -1,6 +1,6 @@
 /**
- * The controllers' history of events: read when the console starts, after a reconnect and every minute, and continued with
- * the events that the console hears.
+ * The controllers' history of events. It is read when the console starts, after a reconnect and every minute. In
+ * between, the events that the console receives are added to it.
  */
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
@@ -13,8 +13,8 @@ import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type EventRow, type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
 
 /**
- * Changes of the model and routers that come and go may be many. They are read and bounded apart, so that they do not displace
- * what is rare.
+ * Model changes and router connects and disconnects can be very frequent. They are read and limited separately, so that
+ * they do not displace the rare events.
  */
 const groups = {
   rare: incidentKinds,
@@ -49,7 +49,7 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
   return { ...state, history: withRows(history, rows) };
 }
 
-/** Adds events in any order; those that are there already are left out. */
+/** Adds events, which may be in any order. Duplicates are skipped. */
 export function withRows(history: HistoryData, rows: readonly EventRow[]): HistoryData {
   const merged = (group: Group): readonly EventRow[] => {
     const ofGroup = rows.filter((row) => groupOf(row) === group);
@@ -58,7 +58,7 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
     const added = ofGroup.filter((row) => !held.has(row.key));
     if (added.length === 0) return history[group];
     const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
-    // New events are nearly always later than the stored ones.
+    // New events are nearly always later than the stored ones, so sorting can usually be skipped.
     const isInOrder = (added.at(-1)?.at ?? 0) >= (history[group][0]?.at ?? 0);
     return (isInOrder ? all : all.sort((a, b) => b.at - a.at)).slice(0, historyRowsMax / 2);
   };
@@ -70,7 +70,7 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
 /** Caches the incidents, which are only needed when they are drawn. */
 const incidentsIn = new WeakMap<readonly EventRow[], readonly Incident[]>();
 
-/** Newest first. */
+/** The known incidents, newest first. */
 export function knownIncidents({ history: { rare } }: Pick<State, 'history'>): readonly Incident[] {
   const known = incidentsIn.get(rare) ?? incidentsOf(rare.map(({ event }) => event));
   incidentsIn.set(rare, known);
@@ -80,7 +80,7 @@ export function knownIncidents({ history: { rare } }: Pick<State, 'history'>): r
 /** Caches the rows, so that they are not sorted again for every frame. */
 const rowsOf = new WeakMap<readonly EventRow[], { frequent: readonly EventRow[]; rows: readonly HistoryRow[] }>();
 
-/** Events and incidents, newest first; an incident stands above the events that it is made of. */
+/** Events and incidents, newest first. An incident is listed above the events that it consists of. */
 export function historyRows(state: Pick<State, 'history'>): readonly HistoryRow[] {
   const { rare, frequent } = state.history;
   const known = rowsOf.get(rare);

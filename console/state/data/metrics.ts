@@ -55,7 +55,7 @@ export interface Measured {
   readonly series: MetricSeries;
 }
 
-/** Adds a status to the metrics. After a restart of the controller (`continues` is false), its counters start anew. */
+/** Adds a status to the metrics. `continues` is false if the controller has restarted, which resets its counters. */
 export function measured(before: Measured, sample: Sample, now: number, continues: boolean): Measured {
   const second = Math.floor(now / 1_000);
   const mark = markOf(sample);
@@ -72,7 +72,7 @@ export function measured(before: Measured, sample: Sample, now: number, continue
   return { mark, series };
 }
 
-/** Adds the samples that a controller kept from before the console heard it. */
+/** Adds the samples that a controller recorded before the console received its first status. */
 export function withPast(present: Measured, { agesMs, values }: ApiResult<'metrics.recent'>, now: number): Measured {
   const past = agesMs.reduce((before, ageMs, at) => {
     const readings = Object.fromEntries(metricKeys.map((key) => [key, values[key]?.[at] ?? null]));
@@ -101,7 +101,10 @@ function addGauges(series: MetricSeries, { readings }: Sample, second: number): 
   return next;
 }
 
-/** Null if the marks are too close for a rate; `restarted` if any counter fell. */
+/**
+ * The rates between two marks. Returns null if the marks are too close together, and `restarted` if any counter
+ * decreased.
+ */
 function ratesBetween(from: CounterMark, to: CounterMark): ReadonlyMap<MetricKey, number> | null | 'restarted' {
   const rates = new Map<MetricKey, number>();
   for (const key of metricKeys) {
@@ -116,8 +119,9 @@ function ratesBetween(from: CounterMark, to: CounterMark): ReadonlyMap<MetricKey
 }
 
 /**
- * Statuses are about a second apart, so one may skip a second. A rate over less than two seconds is recorded for both of them; a
- * rate over a longer time only for its end.
+ * Records a rate. Statuses are about a second apart, so a second may have no status. A rate that spans less than two
+ * seconds is also recorded for the skipped second, while a rate over a longer span is recorded only for its last
+ * second.
  */
 function covered(series: Series, second: number, spanMs: number, rate: number): Series {
   const begun = (series.at(-1)?.second ?? second) === second - 2 && spanMs < rateSpanMsMax;

@@ -1,6 +1,6 @@
 /**
- * Reads the model: a list in pages, repeated every two seconds while its screen is open, or one entity in detail. Events update
- * the list in between.
+ * Reads the model: either a paged list, which is polled while its screen is open, or one entity in detail. Events
+ * update the list between polls.
  */
 import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../messaging/schemas/model.js';
@@ -49,7 +49,7 @@ export function pollModel(state: State): Step<State> {
   return [state, []];
 }
 
-/** Starts reading the list of the chosen kind. Answers to an earlier reading are ignored. */
+/** Starts reading the list of the chosen kind. Answers to an earlier read are ignored. */
 export function readModel(state: State): Step<State> {
   const number = state.count + 1;
   const { kind, filter } = state.model;
@@ -69,7 +69,10 @@ export function chooseKind(state: State, kind: string): Step<State> {
   );
 }
 
-/** The controllers search for the first plain word of the operator's filter, and its selectors are applied to each page. */
+/**
+ * Applies the operator's filter. The controllers search for its first plain word, and the console applies its selectors
+ * to each page.
+ */
 export function filterModel(state: State, typed: string): Step<State> {
   const { selectors, words } = splitFilter(typed);
   const filter = words.find((word) => !word.startsWith('!')) ?? '';
@@ -79,7 +82,7 @@ export function filterModel(state: State, typed: string): Step<State> {
 
 const byName = (a: Entity, b: Entity): number => byText(a.name, b.name);
 
-/** Pages may overlap if the list changed between them: the later entry wins. */
+/** Removes duplicates by id, keeping the later entry. Pages may overlap if the list changed between them. */
 export function oneEach<Item extends { readonly id: string }>(items: readonly Item[]): readonly Item[] {
   const byId = new Map(items.map((item) => [item.id, item]));
   return byId.size === items.length ? items : [...byId.values()];
@@ -118,7 +121,7 @@ export function takeEntity(state: State, { outcome }: Extract<Answer, { verb: 'm
   return [{ ...state, entity }, []];
 }
 
-/** Applies changes from events to the shown list, without waiting for the next reading. */
+/** Applies changes from events to the shown list, without waiting for the next poll. */
 export function applyChanges(state: State, changes: readonly EntityChangeEvent[]): State {
   const type = entityTypeOfKind[state.model.kind] ?? state.model.kind;
   const relevant = changes.filter((change) => change.entityType === type);

@@ -1,4 +1,7 @@
-/** The operations of the cluster: heard as they change, and listed from time to time, because a message may be lost. */
+/**
+ * The operations of the cluster. Updates are received as they are published, and the list is also polled, because a
+ * message may be lost.
+ */
 import type { OperationView } from '../../../messaging/index.js';
 import { operationsMax, operationsPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';

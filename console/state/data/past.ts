@@ -1,4 +1,4 @@
-/** Fills the events and the charts with the minutes before the console was started, which the controllers remember. */
+/** Backfills the events and the charts with the controllers' records of the minutes before the console started. */
 import { isRetryable, QuorateError } from '../../../messaging/errors.js';
 import { isFresh, leaderOf } from '../../../messaging/health/members.js';
 import { sinceOf } from '../../../messaging/schemas/api.js';
@@ -12,7 +12,7 @@ import { precededBy, type Series } from './series.js';
 /** The list of events reaches back as far as the charts. */
 const pastMs = seriesMax * 1_000;
 
-/** Adds the recent events of the history to those that the console has heard. */
+/** Adds the recent events from the history to the events that the console has received. */
 export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
   if (!outcome.ok) return state;
   const { events, history, now } = state;
@@ -37,7 +37,10 @@ function pastCounts({ history, now, startedAt }: State, rows: readonly EventRow[
   }));
 }
 
-/** Asks each controller once, one after the other, and the leader first because the overview shows its rates. */
+/**
+ * Requests past metrics from each controller once, one at a time. The leader is asked first, because the overview shows
+ * its rates.
+ */
 export function pollPastMetrics(state: State): Step<State> {
   const { pastMetrics } = state;
   if (!mayAsk(state) || !isDue(pastMetrics, state.now)) return [state, []];
@@ -61,7 +64,8 @@ export function takePastMetrics(state: State, answer: Extract<Answer, { verb: 'm
   const { pastMetrics, now } = state;
   if (!outcome.ok && isRetryable(QuorateError.fromWire(outcome.error)))
     return { ...state, pastMetrics: failed(pastMetrics, now, outcome.error, historyRetryMs) };
-  // After a refusal, for example by permissions that are older than this verb, the charts begin at the console's start.
+  // A rejected request is not retried, for example if the permissions predate this verb. The charts then begin at the
+  // console's start.
   const settled = [...pastMetrics.settled.filter((node) => state.nodes.has(node)), request.node];
   const next = { ...state, pastMetrics: answered({ ...pastMetrics, settled }, now, 0) };
   const record = state.nodes.get(request.node);

@@ -1,4 +1,7 @@
-/** What routers have done with changes: the progress of one change while its screen is open, and the entities that they reject. */
+/**
+ * Tracks how routers handle changes: the progress of one change while its screen is open, and the entities that routers
+ * reject.
+ */
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import { rejectingRouters } from '../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
@@ -6,9 +9,9 @@ import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
 import { mayAsk, placeOf, type State } from '../state.js';
 
-/** Begins to follow the change at `of`, or whichever change is the newest. */
+/** Starts following the change at `of`, or the newest change if `of` is null. */
 export function followRollout(state: State, of: Position | null): Step<State> {
-  // The list of routers may be some seconds old, and would contradict the counts.
+  // Refresh the list of routers now, because it may be several seconds old and would contradict the counts.
   const routers = { ...state.routers, notBefore: 0 };
   return pollRollout({ ...state, routers, rollout: { ...unread, of, value: null } });
 }
@@ -28,7 +31,10 @@ export function takeRollout(state: State, { request, outcome }: Extract<Answer, 
   return { ...state, rollout: answered({ ...rollout, value: outcome.value }, now, pauseMs) };
 }
 
-/** The leader's status says whether any router rejects something, so a healthy fleet costs no request. */
+/**
+ * Polls the rejected entities only while the leader's status reports a rejecting router, so healthy routers cause no
+ * requests.
+ */
 export function pollRejections(state: State): Step<State> {
   const { rejections } = state;
   if (rejectingRouters(state) === 0) {

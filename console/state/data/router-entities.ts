@@ -1,4 +1,7 @@
-/** Reads the entities of the routers while their list is open, so that it can select by tag and show tags as columns. */
+/**
+ * Reads the routers' entities while the list of routers is open, so that the list can be filtered by tag and show tags
+ * as columns.
+ */
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { type LabelledRouter, labelledRouters } from '../../presentation/labelled-routers.js';
@@ -23,7 +26,7 @@ export function pollRouterEntities(state: State): Step<State> {
   return [reading, [pageRequest(number)]];
 }
 
-/** Null if the answer belongs to another reading. */
+/** Adds one page. Returns null if the answer belongs to another read. */
 export function takeRouterEntities(
   state: State,
   { request, outcome }: Extract<Answer, { verb: 'model.list' }>,
@@ -45,7 +48,7 @@ interface Joined {
   readonly rows: readonly LabelledRouter[];
 }
 
-/** Lists are filtered and sorted again only when their rows are another array. */
+/** Caches the joined rows. A list is filtered and sorted again whenever its rows are a different array. */
 const joined = new WeakMap<readonly RouterView[], Joined>();
 
 export function routerRows({ routers: { views }, routerEntities: { entities } }: State): readonly LabelledRouter[] {

@@ -10,7 +10,7 @@ export interface Point {
 }
 export type Series = readonly Point[];
 
-/** Adds a measurement; a second one within the same second replaces the first. */
+/** Adds a measurement. It replaces an earlier measurement of the same second. */
 export function record(series: Series, second: number, value: number): Series {
   const last = series.at(-1);
   if (last !== undefined && second < last.second) return series;
@@ -18,7 +18,7 @@ export function record(series: Series, second: number, value: number): Series {
   return [...kept.slice(-(seriesMax - 1)), { second, value }];
 }
 
-/** Puts the points of `past` that are older than the series before it. */
+/** Prepends the points of `past` that are older than the first point of `series`. */
 export function precededBy(series: Series, past: Series): Series {
   const first = series[0]?.second ?? Number.POSITIVE_INFINITY;
   return [...past.filter(({ second }) => second < first), ...series].slice(-seriesMax);
@@ -42,10 +42,13 @@ export interface Mark {
   readonly value: number;
 }
 
-/** Marks closer than this give no rate, because a single entry would look like a peak. */
+/** No rate is calculated over a shorter time than this, because a single entry would look like a peak. */
 const spanMsMin = 900;
 
-/** The rate per second from `from` to `to`; null if they are too close; `restarted` if the counter fell. */
+/**
+ * The rate per second from `from` to `to`. Returns null if they are too close together, and `restarted` if the counter
+ * decreased.
+ */
 export function rateBetween(from: Mark, to: Mark): number | null | 'restarted' {
   if (to.value < from.value || to.atMs < from.atMs) return 'restarted';
   const spanMs = to.atMs - from.atMs;

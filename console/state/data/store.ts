@@ -1,4 +1,4 @@
-/** Stores what the cluster reports in the state: statuses and events. Every store is bounded. */
+/** Stores the statuses and events that the cluster reports in the state. Every collection has a size limit. */
 
 import { ageOf, heard, isOvertaken } from '../../../messaging/health/members.js';
 import { readingsOf } from '../../../messaging/health/readings.js';
@@ -16,7 +16,8 @@ export function takeStatus(state: State, status: NodeStatus): State {
   if (before !== undefined && isOvertaken(status, before, state.now)) return state;
   const nodes = new Map(state.nodes);
   if (before === undefined && nodes.size >= nodesMax) {
-    // Controllers of the past must not keep a present one out.
+    // At the limit, evict the controller that has been silent longest, so that former controllers cannot crowd out a
+    // current one.
     const oldest = [...nodes.values()].reduce((a, b) => (b.heardAt < a.heardAt ? b : a));
     if (ageOf(state, oldest) <= silentAfterMs) return state;
     nodes.delete(oldest.status.node);
@@ -63,7 +64,10 @@ export function takeEvents(state: State, published: readonly QuorateEvent[]): St
   );
 }
 
-/** A new leader also publishes events of before its election, which belong further down. */
+/**
+ * Merges new events into the list. They may need sorting, because a new leader also publishes events from before its
+ * election.
+ */
 function newestFirst(added: readonly EventRow[], before: readonly EventRow[]): readonly EventRow[] {
   const rows = [...added, ...before];
   const newest = before[0]?.at ?? 0;
@@ -71,7 +75,7 @@ function newestFirst(added: readonly EventRow[], before: readonly EventRow[]): r
   return ordered.slice(0, eventsMax);
 }
 
-/** Marks routers as online or offline as soon as an event says so, before the list is read again. */
+/** Marks routers as online or offline as soon as an event reports it, without waiting for the next poll of the list. */
 function takeRouterEvents(routers: RouterData, added: readonly EventRow[]): RouterData {
   const online = new Map<string, boolean>();
   for (const { event } of added.toReversed())
@@ -84,7 +88,10 @@ function takeRouterEvents(routers: RouterData, added: readonly EventRow[]): Rout
   return { ...routers, views };
 }
 
-/** Closes the seconds that are over. A second without a connection counts as not measured. */
+/**
+ * Records the event count of the last second once that second has ended. A second without a connection counts as not
+ * measured.
+ */
 export function countSeconds(state: State): State {
   const { counting } = state.events;
   const second = Math.floor(state.now / 1_000);

@@ -68,7 +68,10 @@ export function contextsOf(state: State): readonly KeyContext[] {
   }
 }
 
-/** The key that has this action on the current screen, for a hint. Where no key has it here, the key that has it elsewhere. */
+/**
+ * The key for this action on the current screen, for use in a hint. If the action has no key here, its key on another
+ * screen is returned.
+ */
 export function keyHere(state: State, action: Action): string {
   return keysIn(state.keymap, contextsOf(state), [action]) || keyFor(state.keymap, action);
 }
@@ -181,7 +184,7 @@ function backOrClear(state: State): Step<State> {
   return applyFilter(state, '');
 }
 
-/** The next choice for the metrics screen: the leader, whoever that is (null), then each controller. */
+/** The next choice on the metrics screen. The choices are the current leader (null), followed by each controller. */
 function nextController(state: State, by: 1 | -1): string | null {
   const choices: readonly (string | null)[] = [null, ...[...state.nodes.keys()].sort(byText)];
   const at = Math.max(0, choices.indexOf(state.view.metricsOf));

@@ -1,4 +1,4 @@
-/** Keys in texts: scrolling, and editing a line. */
+/** Handles the keys that scroll a text or edit a line. */
 import type { Action } from '../../keys.js';
 import { type Edit, edit, insert, type TextInput } from './text-input.js';
 
@@ -26,7 +26,7 @@ export function stride(action: Action | null, height: number): number | null {
   }
 }
 
-/** Larger than any text; the screen stops at the last page. */
+/** Larger than the number of lines of any text. The screen itself stops scrolling at the last page. */
 const scrollMax = 100_000;
 
 export function scrolled(top: number, by: number): number {

@@ -1,4 +1,4 @@
-/** Moves between screens, and shows passing messages. */
+/** Moves between screens, and shows flash messages. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Level } from '../../theme.js';
 import { readEntity, readModel } from '../data/model-data.js';
@@ -118,7 +118,7 @@ function arrive(state: State, places: View['places']): Step<State> {
   return onArrival(there);
 }
 
-/** Requests data that a screen needs and the console does not follow all the time. */
+/** Requests the data that a screen needs and that the console does not keep up to date continuously. */
 function onArrival(state: State): Step<State> {
   const place = placeOf(state);
   switch (place.screen) {

@@ -47,7 +47,7 @@ function inHelp(state: State, overlay: Extract<Overlay, { kind: 'help' }>, actio
   return by === null ? [state, []] : [withView(state, { overlay: { ...overlay, top: scrolled(overlay.top, by) } }), []];
 }
 
-/** Commands that match the typed text; a command's own words may be typed in full. */
+/** The commands that match the typed text, best first. A command whose id is typed in full ranks highest. */
 export function paletteCommands(state: State, query: string): readonly Command[] {
   const commands = commandsOf(state);
   const typed = query.trim().toLowerCase();
@@ -55,7 +55,8 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   if (typed === '') return ranked;
   const closeness = ({ id, words, changes }: Command): number => {
     if (id.toLowerCase() === typed) return 0;
-    // A typed name more likely asks for the object's details than for a change, so those commands rank first.
+    // An operator who types only a name more likely wants its details than a change, so commands that change nothing
+    // rank first.
     if (!changes && id.toLowerCase().endsWith(` ${typed}`)) return 1;
     if (id.toLowerCase().startsWith(`${typed} `)) return 2;
     if (words.split(' ').includes(typed)) return 3;

@@ -6,7 +6,7 @@ import { type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../s
 
 const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === other?.kind && one?.id === other?.id;
 
-/** Requests the list. Rows of another entity are not shown meanwhile. */
+/** Requests the list of changes. Rows that belong to another entity are cleared while the request is pending. */
 export function readChanges(state: State, of: ChangesOf): Step<State> {
   const held = isSame(state.changes.of, of) ? state.changes : unreadChanges;
   const params = { limit: changesShownMax, kind: of?.kind, ref: of?.id };

@@ -60,7 +60,7 @@ export const historyColumns: readonly Column<HistoryRow>[] = [
     key: 'at',
     title: 'Time',
     width: 14,
-    // The year is the only part that an operator can do without.
+    // Omit the year, which is the only part that an operator does not need.
     cell: (row) => ({ text: formatTime(row.at).slice(5), tone: 'dim' }),
     by: (row) => row.at,
   },

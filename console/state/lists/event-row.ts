@@ -7,7 +7,7 @@ import { clean } from '../../presentation/text.js';
 import { type Level, levelWords } from '../../theme.js';
 import type { EventRow } from '../state.js';
 
-/** `now` replaces a time that cannot be read. */
+/** `now` is used as the time of an event whose timestamp cannot be parsed. */
 export function eventRowOf(event: QuorateEvent, now: number): EventRow {
   const { level, type, sentence } = describe(event);
   const said = Date.parse(event.timestamp);

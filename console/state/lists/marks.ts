@@ -1,6 +1,6 @@
 /**
- * Rows marked by the operator. `y` copies them and `w` writes them to a file; without marks, `y` takes the row under the cursor
- * and `w` the whole list.
+ * Rows marked by the operator. `y` copies them and `w` writes them to a file. Without marks, `y` copies the row under
+ * the cursor and `w` writes the whole list.
  */
 
 import { clockStamp, plural } from '../../presentation/format.js';
@@ -20,7 +20,8 @@ export function toggleMark(state: State, list: ListName, height: number): Step<S
   if (!isMarked && marks.length >= marksMax)
     return flashed(state, 'info', `No more than ${plural(marksMax, 'row')} can be selected.`);
   const moved = withCursor(state, list, cursorOf(state, list) + 1, height);
-  // Moving the cursor also stops the list from following its newest row, which would leave the marks behind.
+  // Moving the cursor also stops the list from following its newest row, which would scroll the marked rows out of
+  // view.
   const changed = { ...moved, marks: isMarked ? marks.filter((each) => each !== id) : [...marks, id] };
   return [withView(state, { lists: { ...state.view.lists, [list]: changed } }), []];
 }

@@ -1,4 +1,7 @@
-/** The state of one change on each router. The leader's answer has the counts; the list of routers has the rest. */
+/**
+ * The state of one change on each router. The counts come from the leader's answer, and the rest from the list of
+ * routers.
+ */
 import { formatPosition } from '../../../messaging/position.js';
 import { hasReached } from '../../../messaging/rollout.js';
 import type { Rollout } from '../../../messaging/schemas/rollout.js';
@@ -21,7 +24,7 @@ export interface RolloutRow {
 }
 
 const noRows: readonly RolloutRow[] = [];
-/** Caches the rows, so that thousands of routers are not judged again for every frame. */
+/** Caches the rows, so that thousands of routers are not evaluated again for every frame. */
 const cached = new WeakMap<Rollout, { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }>();
 
 export function rolloutRows({

@@ -73,7 +73,10 @@ function compared(a: string | number, b: string | number): number {
   return typeof a === 'number' && typeof b === 'number' ? a - b : byText(String(a), String(b));
 }
 
-/** Row number of the cursor: its row if that still exists, otherwise the same place. */
+/**
+ * Row number of the cursor. It follows the selected row if that row still exists, and otherwise stays at the same
+ * index.
+ */
 export function cursorOf<Name extends ListName>(state: State, name: Name): number {
   const { rows } = shownRows(state, name);
   const { id, index } = state.view.lists[name];
@@ -106,7 +109,7 @@ export function withCursor<Name extends ListName>(state: State, name: Name, inde
   return { ...state.view.lists[name], index: at, id, top: topOf(state.view.lists[name].top, at, rows.length, height) };
 }
 
-/** The next column to sort by, in turn; the first choice is the list's own order. */
+/** Cycles to the next sortable column. After the last column it returns null, which is the list's default order. */
 export function nextSort(state: State, name: ListName): ListView['sort'] {
   const { sort } = state.view.lists[name];
   const keys = columnsOf(state, name)

@@ -24,7 +24,10 @@ export function selected<Row extends Labels>(entities: readonly Row[], selectors
   return tests.length === 0 ? entities : entities.filter((entity) => tests.every((test) => test(entity)));
 }
 
-/** `a b`: contains both; `!a`: does not contain it; `!` before any word inverts that word. Case is ignored. */
+/**
+ * Builds a case-insensitive test for a filter. The text must contain every word, and must not contain a word that is
+ * prefixed with `!`. Returns null for an empty filter.
+ */
 export function matcher(filter: string): ((text: string) => boolean) | null {
   const words = filter
     .toLowerCase()
@@ -51,7 +54,7 @@ export function fuzzyScore(query: string, text: string): number | null {
   const wanted = [...query.toLowerCase().replace(/\s+/gu, '')];
   const lower = text.toLowerCase();
   const starts = new Set(Array.from(lower.matchAll(wordStart), ({ index }) => index));
-  // The best score of the letters so far, by the position of the last one, from left to right.
+  // Maps the position of the last matched letter to the best score so far, ordered from left to right.
   let best = new Map<number, number>([[-1, 0]]);
   for (const letter of wanted) {
     const next = new Map<number, number>();

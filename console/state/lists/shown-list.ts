@@ -16,7 +16,7 @@ export interface ShownList {
   /** Number of rows that pass the filter, and of all rows. */
   readonly count: number;
   readonly total: number;
-  /** A list may have thousands of rows, so only those that are visible are turned into text. */
+  /** Returns the visible rows. Only these are turned into text, because a list may have thousands of rows. */
   readonly slice: (from: number, count: number) => readonly ShownRow[];
   /** Text for a list without rows. */
   readonly empty: string;

@@ -40,10 +40,12 @@ export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
   readonly id: (row: Row) => string;
   readonly search: (row: Row) => string;
-  /** Keeps the rows that the selectors of a filter match. Without it, all of the filter is searched as words. */
+  /**
+   * Keeps the rows that match the selectors of a filter. If it is absent, the whole filter is treated as plain words.
+   */
   readonly select?: (rows: readonly Row[], selectors: readonly string[]) => readonly Row[];
   readonly columns: readonly Column<Row, State>[] | ((state: State) => readonly Column<Row, State>[]);
-  /** New rows appear at the top, and a cursor on the first row stays there. */
+  /** Whether new rows appear at the top, in which case a cursor on the first row stays on the first row. */
   readonly follows: boolean;
   /** Text for an empty list. */
   readonly empty: (state: State) => string;
@@ -96,7 +98,7 @@ const routersWithTags: Table<LabelledRouter> = {
   columns: ({ view }) => withTagColumns(view.tagColumns.get('router') ?? []),
 };
 
-/** The tags follow the id, and are the last columns to be left out. */
+/** The router columns with tag columns. These come after the id, and are dropped last on a narrow screen. */
 function withTagColumns(tags: readonly string[]): readonly Column<LabelledRouter, State>[] {
   if (tags.length === 0) return columnsOfRouters;
   const labels = tags.map((tag, at) => labelColumn(tag, tag, at + 1, (row: LabelledRouter) => row.entity));
