@@ -1,6 +1,6 @@
 /**
- * The router's queue of alerts for the operator. An alert is sent again until a leader accepts it. The queue is bounded, sends
- * one alert at a time, and takes one of each kind per time window. Pure.
+ * The router's queue of alerts for the operator. An alert is retried until a leader accepts it. The queue is bounded,
+ * sends one alert at a time, and accepts only one alert of each kind per time window. Pure.
  */
 import { protocolVersion } from '../protocol.js';
 import type { RouterAlert } from '../schemas/router.js';
@@ -22,7 +22,7 @@ export interface Alerts {
   /** When an alert of each kind was last raised, by the monotonic clock of the caller. */
   readonly raisedAt: Readonly<Record<string, number>>;
   readonly raised: number;
-  /** An alert was sent and is not answered yet. */
+  /** True while an alert has been sent and not answered. */
   readonly outstanding: boolean;
   /** Number of failed attempts in a row. */
   readonly attempt: number;
@@ -37,7 +37,7 @@ export interface Raised {
   readonly dropped: boolean;
 }
 
-/** Null if an alert of the same kind was raised within the time window. */
+/** Adds an alert to the queue. Returns null if an alert of the same kind was already raised within the time window. */
 export function raiseAlarm(
   alerts: Alerts,
   { kind, ...given }: NewAlarm,
@@ -64,7 +64,10 @@ export function nextToSend(alerts: Alerts): RouterAlert | null {
   return alerts.outstanding ? null : (alerts.pending[0] ?? null);
 }
 
-/** Returns the wait before the same alert is sent again; null: a leader accepted it. */
+/**
+ * Records the outcome of sending an alert. `retryMs` is the delay before it is sent again, or null if a leader accepted
+ * it.
+ */
 export function answered(
   alerts: Alerts,
   id: string,

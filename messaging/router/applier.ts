@@ -1,8 +1,9 @@
 /**
- * Passes changes to the program's apply handler, one at a time and in order, and records the outcome for the heartbeats.
+ * Passes changes to the program's apply handler, one at a time and in order, and records the outcome for the
+ * heartbeats.
  *
- * A rejection belongs to an entity, and ends when the handler accepts that entity. The cause may go away without a change of
- * the model, for example when a port becomes free, so rejected changes are offered again.
+ * Rejections are tracked per entity, and are cleared when the handler accepts that entity. Rejected changes are
+ * retried, because the cause may disappear without a change of the model, for example when a port becomes free.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isJsonMap, type JsonMap } from '../kinds/document.js';
@@ -26,10 +27,12 @@ export interface ApplierOptions {
 
 interface Offer {
   readonly change: RouterChange;
-  /** The entity belongs to the first model, so the position does not say which change brought it. */
+  /**
+   * True if the entity is part of the router's initial model, so the position is not that of the entity's own change.
+   */
   readonly isInitial: boolean;
 }
-/** All changes up to the position precede this item in the queue. */
+/** A marker in the queue. All changes up to its position precede it. */
 interface Mark {
   readonly reached: Position;
 }
@@ -37,11 +40,11 @@ type Item = Offer | Mark;
 
 export class Applier {
   readonly #options: ApplierOptions;
-  /** By entity, oldest first. */
+  /** The rejected changes, keyed by entity, oldest first. */
   readonly #rejected = new Map<string, { readonly offer: Offer; readonly reason: string }>();
   #queue: Item[] = [];
   #mergeAt: number = limits.iterationBehindMax;
-  /** Rejected entities that are due to be offered again. New changes go first. */
+  /** Keys of rejected entities that are due for a retry. New changes take priority over them. */
   #retries: string[] = [];
   #retryWaitMs: number = limits.applyRetryMinMs;
   #retryTimer: { readonly waitMs: number; readonly cancel: () => void } | null = null;
@@ -58,7 +61,7 @@ export class Applier {
     this.#enqueue({ change, isInitial: !this.#hasModel });
   }
 
-  /** Every change up to `position` has been pushed. */
+  /** Records that every change up to `position` has been pushed. */
   reached(position: Position): void {
     this.#hasModel = true;
     this.#enqueue({ reached: position });
@@ -73,7 +76,7 @@ export class Applier {
     return { position: this.#position, rejected, rejectedCount: this.#rejected.size };
   }
 
-  /** The handler is not called again. A call that is under way is not awaited, because it may never end. */
+  /** Stops calling the handler. A call that is in progress is not awaited, because it may never end. */
   close(): void {
     this.#isClosed = true;
     this.#retryTimer?.cancel();
@@ -106,7 +109,8 @@ export class Applier {
       }
       await this.#offer(item);
       offered += 1;
-      // A synchronous handler would otherwise delay heartbeats for the whole of a large model.
+      // Yield to the event loop, or a synchronous handler would delay heartbeats until it has processed all of a large
+      // model.
       if (offered % limits.sliceEntities === 0) await nextTurn();
     }
     this.#isRunning = false;
@@ -131,7 +135,7 @@ export class Applier {
     const key = keyOf(offer);
     const before = this.#rejected.get(key);
     const isRetry = before?.offer === offer;
-    // A new change may have removed the cause of a rejection.
+    // Reset the retry delay, because a new change may have removed the cause of a rejection.
     if (!isRetry) this.#retryWaitMs = limits.applyRetryMinMs;
     try {
       await handler(offer.change);
@@ -166,7 +170,10 @@ function keyOf({ change: { entity } }: Offer): string {
   return `${entity.kind}/${entity.id}`;
 }
 
-/** Bounds the queue of a slow handler by the number of entities. Only the last mark stays true. */
+/**
+ * Keeps only the newest change of each entity, which bounds the queue of a slow handler by the number of entities. All
+ * marks but the last are dropped, because changes before them may have been removed.
+ */
 function newestOfEachEntity(queue: readonly Item[]): Item[] {
   const lastMark = queue.findLastIndex((item) => 'reached' in item);
   const newest = new Map<string, Offer>();
@@ -182,7 +189,10 @@ function reasonOf(error: unknown): string {
   return textOf(error).slice(0, reasonCharactersMax).toWellFormed() || 'the handler gave no reason';
 }
 
-/** A handler may throw anything. A failed connection of Node, for example, has an empty message, and its causes in `errors`. */
+/**
+ * Extracts a message from any value that a handler throws. For example, Node's error for a failed connection has an
+ * empty message, and lists its causes in `errors`.
+ */
 function textOf(thrown: unknown): string {
   const { message, errors, code }: JsonMap = isJsonMap(thrown) ? thrown : { message: thrown };
   const [first] = Array.isArray(errors) ? errors : [];

@@ -23,7 +23,7 @@ export async function replaceFile(path: string, pieces: Iterable<string>): Promi
   await syncFolder(folder);
 }
 
-/** Creates the folder if it is missing. */
+/** Opens the file for writing, and creates its folder if that is missing. */
 async function openMade(path: string): Promise<FileHandle> {
   try {
     return await open(path, 'w', 0o600);

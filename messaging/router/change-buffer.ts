@@ -1,12 +1,15 @@
 /**
- * Changes ahead of the router's position, ordered by index, each once. The buffer is immutable to its users, but appending is
- * cheap: a router that catches up while changes go on appends each of them, and copying a thousand changes for each would cost
- * more than applying it.
+ * Holds changes that are ahead of the router's position, ordered by index and without duplicates. The buffer is
+ * immutable to its users, but appending does not copy it. A router that catches up during ongoing writes appends every
+ * new change, and copying a thousand changes each time would cost more than applying the change.
  */
 import type { ModelChange } from '../schemas/model.js';
 
 export class ChangeBuffer {
-  /** Buffers made from each other share this array. Only the items from `from` to `to` belong to this buffer. */
+  /**
+   * Buffers that are derived from each other share this array. Only the items from `#from` up to `#to` belong to this
+   * buffer.
+   */
   readonly #store: ModelChange[];
   readonly #from: number;
   readonly #to: number;

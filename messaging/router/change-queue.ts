@@ -1,6 +1,6 @@
 /**
- * The queue between the client and one `for await` loop, which calls `next` once at a time. A loop that falls too far behind is
- * ended with an error, so that memory stays bounded.
+ * The queue between the client and one `for await` loop, which never has more than one call of `next` pending. A loop
+ * that falls too far behind is ended with an error, so that memory stays bounded.
  */
 import { QuorateError } from '../errors.js';
 import type { RouterChange } from './model-view.js';
@@ -52,7 +52,8 @@ export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
     const value = this.#queue[this.#taken];
     if (value !== undefined) {
       this.#taken += 1;
-      // Dropping the taken part in halves keeps a long queue linear.
+      // Drop the consumed items only once they make up half of the array, so that the total cost of copying stays
+      // linear.
       if (this.#taken * 2 > this.#queue.length) {
         this.#queue = this.#queue.slice(this.#taken);
         this.#taken = 0;

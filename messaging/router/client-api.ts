@@ -26,7 +26,7 @@ export interface RouterOptions {
   readonly credentials?: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
   /** Directory for the model and the last good list of controllers; created if missing. Each router needs its own. */
   readonly dataDirectory: string;
-  /** False: keeps the model in memory only, and fetches all of it at each start. Default: true. */
+  /** If false, the router keeps the model only in memory, and fetches all of it at each start. Default: true. */
   readonly saveModel?: boolean;
   /** At the start, a saved model that is older than this is ignored, with an alarm. Default: no limit. */
   readonly modelAgeMaxMs?: number;
@@ -35,9 +35,9 @@ export interface RouterOptions {
   /** Range of protocol versions to offer. Default: all that this client understands. */
   readonly protocol?: VersionRange;
   /**
-   * Part of the model to hold. `whole` (default): everything. `own`: what the controllers choose for this router: the router
-   * itself, the policies that select it, the services and identities that those policies join, and the configs that it and those
-   * services refer to.
+   * How much of the model the router holds. `whole` (the default) is everything. `own` is the part that the controllers
+   * select for this router: its own entity, the policies that select it, the services and identities that those
+   * policies select, and the configs that the router and those services refer to.
    */
   readonly scope?: 'whole' | 'own';
   /** Types of index that this router understands. Default: both. */
@@ -69,25 +69,26 @@ export interface StaleModel {
 export interface RouterClient {
   readonly id: string;
   readonly model: ModelView;
-  /** Set from a start with the saved model until the router is live for the first time; otherwise null. */
+  /** Set if the router started with its saved model and has not been live since; otherwise null. */
   readonly stale: StaleModel | null;
-  /** The last good list of controllers; null before the first. */
+  /** The last valid list of controllers; null until the router has one. */
   readonly endpoints: EndpointList | null;
   readonly phase: RouterPhase;
-  /** A copy of the counters, which begin when the client is made. */
+  /** A copy of the counters, which start at zero when the client is created. */
   readonly counters: RouterCounters;
   /**
-   * The data of this router's config of a type, such as `proxy.v1`; with the id of a `service`, of that service's config.
-   * Undefined if there is none. The data is frozen and fits the type's schema; `Data` is the caller's description of that schema.
+   * Returns the data of this router's config of the given type, such as `proxy.v1`. If `service` is the id of a
+   * service, returns the data of that service's config instead. Undefined if there is no such config. The data is
+   * frozen, and matches the schema of its type. `Data` is the caller's TypeScript type for that schema.
    */
   config<Data = Readonly<Record<string, unknown>>>(type: string, service?: string): Data | undefined;
   /** Returns a function that removes the handler. An error thrown by a handler is logged and counted. */
   on<Name extends keyof RouterEvents>(event: Name, handler: (value: RouterEvents[Name]) => void): () => void;
   /**
-   * Sets the one handler that applies changes, and makes the router report its outcome to the controllers. The handler first
-   * gets each entity of the present model as `created`, then each change, one at a time. A change that it rejects is offered
-   * again from time to time, until it is applied or the entity changes again.
-   * @throws QuorateError `invalid-config` if a handler is set already
+   * Sets the handler that applies changes, and makes the router report the handler's results to the controllers. The
+   * handler first receives each entity of the current model as `created`, and then each change, one at a time. A change
+   * that it rejects is retried periodically, until it is applied or the entity changes again.
+   * @throws QuorateError `invalid-config` if a handler is already set
    */
   onApply(handler: ApplyHandler): void;
   /**
@@ -96,9 +97,13 @@ export interface RouterClient {
    */
   changes(): AsyncIterableIterator<RouterChange>;
   /**
-   * Resolves when the router holds every change that it has heard of. @throws QuorateError `timeout`, or `stopping` once closed
+   * Resolves when the router has caught up with every change that it knows of.
+   * @throws QuorateError `timeout`, or `stopping` if the client is closed
    */
   whenLive(timeoutMs?: number): Promise<void>;
-  /** Tells the controllers that the router leaves, ends all iterations, saves the model and closes the connection. May be called again. */
+  /**
+   * Notifies the controllers that the router is leaving, ends all iterations, saves the model and closes the
+   * connection. It is safe to call this more than once.
+   */
   close(): Promise<void>;
 }

@@ -55,7 +55,7 @@ export function connectRouter(options: RouterOptions): Promise<RouterClient> {
   return connectRouterWith(openConnection, options);
 }
 
-/** Like {@link connectRouter}, on connections that `open` makes. The simulator passes its own. */
+/** Like {@link connectRouter}, but opens connections with `open`. The simulator passes its own function. */
 export async function connectRouterWith(open: typeof openConnection, options: RouterOptions): Promise<RouterClient> {
   checkOptions(options);
   const path = join(options.dataDirectory, endpointFileName);
@@ -107,7 +107,7 @@ class NatsRouterClient implements RouterClient {
   readonly #file: EndpointFileWriter;
   readonly #saver: ModelSaver | null;
   #reporter: Reporter | null = null;
-  /** Set while the model is the one from disk. */
+  /** While the router uses the model from disk, the time when it was last live with that model; otherwise null. */
   #staleSince: number | null = null;
   #state: RouterState;
   #closing: Promise<void> | null = null;
@@ -235,7 +235,7 @@ class NatsRouterClient implements RouterClient {
       const alarm = { code: 'router.model.ignored', kind: '', severity: 'warning', message } as const;
       effects.push(...this.#reduce({ input: 'alarm', alarm: { ...alarm, details: [saved.found] } }));
     }
-    // The application can add listeners only after it got the client, so nothing may be emitted before.
+    // Defer the first events, because the application can add listeners only after it has received the client.
     setImmediate(() => {
       if (this.#closing !== null) return;
       for (const effect of effects) this.#perform(effect);
@@ -314,7 +314,7 @@ class NatsRouterClient implements RouterClient {
     this.#timers.clear();
     for (const reject of this.#waitingForLive) reject(closedError());
     this.#reporter?.close();
-    // Begin with the disk, because closing a connection to a server that hangs takes long.
+    // Start saving first, because closing the connection to a hung server takes long.
     const saving = this.#saver?.close();
     await this.#link.close();
     for (const queue of [...this.#queues]) queue.end();
@@ -439,7 +439,8 @@ class NatsRouterClient implements RouterClient {
   }
 
   #startTimer(name: RouterTimer, drawnMs: number): void {
-    // The regular heartbeats of a fleet arrive in groups, so that servers wake up once for each group.
+    // Align regular heartbeats to time slots, so that those of many routers arrive together, and servers wake up less
+    // often.
     const isSlotted = name === 'heartbeat' && drawnMs >= limits.slottedHeartbeatMinMs;
     const delayMs = isSlotted ? slottedDelay(drawnMs, this.#clock.wallMs()) : drawnMs;
     this.#timers.get(name)?.();

@@ -18,7 +18,7 @@ export class Emitter<Events extends Record<string, unknown>> {
   emit<Name extends keyof Events>(name: Name, value: Events[Name]): void {
     for (const handler of this.#handlers.get(name) ?? []) {
       try {
-        // The set under a name holds only handlers that `on` took for that name.
+        // The cast is safe, because the set for a name contains only handlers that `on` registered for that name.
         (handler as (value: Events[Name]) => void)(value);
       } catch (error) {
         this.#onError(error);

@@ -18,7 +18,7 @@ export type EndpointFinding =
   /** The file holds no usable list; `sentence` describes the problem. */
   | { readonly found: 'missing' | 'empty' | 'damaged' | 'unreadable'; readonly sentence: string };
 
-/** Never throws: an unusable file is a finding, not an error. */
+/** Reads the saved list. Never throws: if the file cannot be used, the result gives the reason. */
 export async function readEndpointFile(path: string, cluster: string): Promise<EndpointFinding> {
   let text: string;
   try {

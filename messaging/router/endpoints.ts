@@ -1,5 +1,5 @@
 /**
- * Decides which lists of controllers a router accepts, so that no message can leave it with a list by which it finds no
+ * Decides which lists of controllers a router accepts, so that no message can leave the router unable to find a
  * controller. Pure; `endpoint-file.ts` keeps the accepted list on disk.
  */
 import * as z from 'zod';
@@ -23,9 +23,9 @@ export type EndpointRule =
 
 export type EndpointDecision =
   | { readonly decision: 'accept'; readonly list: EndpointList }
-  /** The list equals the one that is held. */
+  /** The list equals the router's current list. */
   | { readonly decision: 'same' }
-  /** `sentence` tells the operator what is wrong with the list. */
+  /** `sentence` explains to the operator what is wrong with the list. */
   | { readonly decision: 'refuse'; readonly rule: EndpointRule; readonly sentence: string };
 
 /** Checks only the basic form, so that the rules below can name what is wrong. */
@@ -79,7 +79,8 @@ function brokenEntry(
 }
 
 function compare(held: EndpointList, list: EndpointList, at: string): EndpointDecision {
-  // Another cluster of the same name takes over only on an operator's word, and on a timeline with a higher epoch.
+  // Accept another cluster of the same name only if an operator has made it adopt this cluster's routers, and if its
+  // timeline has a higher epoch. Lists of older controllers have no `succeeds`, so only their epoch is checked.
   const isAdopted = list.succeeds?.includes(held.clusterId) ?? true;
   const isSuccessor = isAdopted && list.position.timeline.epoch > held.position.timeline.epoch;
   if (held.clusterId !== list.clusterId && !isSuccessor) {

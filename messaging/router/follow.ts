@@ -1,11 +1,13 @@
 /**
- * Keeps the router's model up to date. No change is missed, applied twice or wrongly dropped as old. Pure: the functions take
- * what arrived and return what to do. Only one request is outstanding at a time.
+ * Keeps the router's model up to date. No change is missed, applied twice or wrongly dropped as old. The functions are
+ * pure: they take an event or an answer, return the next state, and append effects to `out`. Only one request is
+ * outstanding at a time.
  *
- * `held` is the position of the router's model, `target` the furthest position that the router has heard of. While they differ,
- * the router requests the changes between them if both are in one timeline, otherwise the model. The answer to that is the
- * difference if the new timeline began exactly at `held`, otherwise the whole model in pages. Live changes that arrive meanwhile
- * wait in `buffer` until the changes before them have been applied.
+ * `held` is the position of the router's model, and `target` is the furthest position that the router knows of. While
+ * they differ, the router requests the missing changes if both are on the same timeline, and the model otherwise. A
+ * request for the model is answered with the difference if the new timeline began exactly at `held`, and otherwise with
+ * the whole model in pages. Live changes that arrive in the meantime wait in `buffer` until the changes before them
+ * have been applied.
  */
 import { comparable, isSamePosition, type Position, relate, relateTimelines, type Timeline } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
@@ -15,12 +17,12 @@ import { routerLimits as limits } from './limits.js';
 import { contains, type Part, partAfter, partAfterAll, partOf } from './part.js';
 
 export interface Follow {
-  /** Id of a router that wants only its own part of the model; null: the whole model. */
+  /** The router's id if it holds only its own part of the model; null if it holds the whole model. */
   readonly own: string | null;
-  /** The part that the router holds; null: the whole model. */
+  /** The part that the router holds; null if it holds the whole model. */
   readonly part: Part | null;
   readonly held: Position | null;
-  /** Timeline of the list of controllers on disk, which is known before any model is held. */
+  /** Timeline of the saved list of controllers. The router checks timelines against it while it has no model. */
   readonly anchor: Timeline | null;
   readonly target: Position | null;
   /** Changes beyond `held` in the timeline of `target`, ordered by index, each once. */
@@ -45,9 +47,9 @@ interface ModelSync extends Asking {
   readonly pages: Pages | null;
   /** Number of answers in a row whose timeline is older than that of the target. */
   readonly olderReplies: number;
-  /** The lowest acceptable position of the model: that of the change that triggered the request. */
+  /** The lowest acceptable position of the model, which is the position of the change that triggered the request. */
   readonly atLeast: Position | null;
-  /** Set once a difference could not be applied, so that the router is not offered it again. */
+  /** Set once a difference could not be applied, so that the router asks for pages instead. */
   readonly needsPages?: true;
 }
 type Sync = ChangesSync | ModelSync;
@@ -83,14 +85,14 @@ export type FollowEffect =
       readonly controller: string | null;
     }
   | { readonly effect: 'timer'; readonly timer: 'sync'; readonly minMs: number; readonly maxMs: number }
-  /** `part`: the router's part after the change; null where the whole model is held. */
+  /** `part` is the router's part after the change, or null if the router holds the whole model. */
   | {
       readonly effect: 'apply';
       readonly change: ModelChange;
       readonly source: 'event' | 'sync';
       readonly part: Part | null;
     }
-  /** The position moves on although nothing in the model changed. */
+  /** Advances the position without changing any entity. */
   | { readonly effect: 'advance'; readonly position: Position }
   | {
       readonly effect: 'replace';
@@ -106,7 +108,7 @@ export type FollowEffect =
       readonly part: Part | null;
     }
   | { readonly effect: 'count'; readonly counter: FollowCounter }
-  /** The timeline `claimed` has the epoch of `known`. */
+  /** The timeline `claimed` differs from `known`, but has the same epoch. */
   | { readonly effect: 'conflict'; readonly known: Timeline; readonly claimed: Timeline };
 
 export type FollowEffects = FollowEffect[];
@@ -114,7 +116,7 @@ export type FollowEffects = FollowEffect[];
 /** Outcome of a request for changes or for a page: an answer, an unreadable answer, or none. */
 export type SyncOutcome = SyncReply | { readonly what: 'not-understood' } | { readonly what: 'failed' };
 
-/** @param own the router's id, where it wants its own part only */
+/** @param own the router's id, if it holds only its own part of the model */
 export function initialFollow(anchor: Timeline | null, own: string | null = null): Follow {
   return { own, part: null, held: null, anchor, target: null, buffer: noChanges, sync: null, requests: 0 };
 }
@@ -159,8 +161,8 @@ export function onChange(follow: Follow, change: ModelChange, out: FollowEffects
 }
 
 /**
- * Handles the position that a controller gave in its answer to the hello. `refused`: the position belongs to a timeline that the
- * router has left or does not trust, and nothing changed.
+ * Handles the position in a controller's answer to the hello. If the position is on a timeline that the router has left
+ * or does not trust, `refused` is set and the state is unchanged.
  */
 export function onControllerPosition(
   follow: Follow,
@@ -184,7 +186,10 @@ export function resume(follow: Follow, out: FollowEffects): Follow {
   return follow.sync === null ? follow : ask(follow, follow.sync, out);
 }
 
-/** Fetches the whole model, because the router's copy differs from it. No change is applied to that copy any more. */
+/**
+ * Fetches the whole model again, because the router's copy differs from the cluster's. No further change is applied to
+ * that copy.
+ */
 export function reload(follow: Follow, out: FollowEffects): Follow {
   const { held } = follow;
   if (held === null) return follow;
@@ -250,7 +255,7 @@ function onChangesReply(
     const progressed = next.held !== null && next.held.index > held.index;
     return progressed ? ask(next, { ...sync, attempt: 0 }, out) : retry(next, sync, 0, out);
   }
-  // No change lies between the last one and the controller's position.
+  // The answer is complete, so there are no further changes up to the controller's position. Advance to it.
   if (next.held !== null && reply.position.index > next.held.index) {
     out.push({ effect: 'advance', position: reply.position });
     next = { ...next, held: reply.position };
@@ -263,8 +268,8 @@ function onChangesReply(
 }
 
 /**
- * Forgets a target that no controller reaches. The event that named it was probably wrong, and the router must not ask for ever.
- * If the event was right, the next one shows the gap again.
+ * Abandons a target that no controller reaches, so that the router does not retry for ever. The event that named the
+ * target was probably wrong. If it was right, the next event reveals the gap again.
  */
 function giveUp(follow: Follow, out: FollowEffects): Follow {
   out.push({ effect: 'count', counter: 'targetsGivenUp' });
@@ -312,7 +317,9 @@ function onDifference(
   return catchUp({ ...raise(follow, position), held: position, part, sync: null }, out);
 }
 
-/** After the router has taken over a position, applies the waiting changes and requests those that are still missing. */
+/**
+ * After a model or a difference was installed, applies the buffered changes, and requests any that are still missing.
+ */
 function catchUp(follow: Follow, out: FollowEffects): Follow {
   const drained = drain(follow, out);
   if (reached(drained)) return { ...drained, target: null };
@@ -321,15 +328,18 @@ function catchUp(follow: Follow, out: FollowEffects): Follow {
 }
 
 /**
- * Whether the answer comes from a controller that lags behind the needed position. After some attempts any answer is taken,
- * because a position that no controller reaches must not block the router.
+ * Whether the answer must be ignored because the controller has not reached `atLeast` yet. After several attempts any
+ * answer is accepted, because a position that no controller reaches must not block the router.
  */
 function isTooEarly({ atLeast, attempt }: ModelSync, position: Position): boolean {
   const lags = atLeast !== null && comparable(atLeast, position) && position.index < atLeast.index;
   return lags && attempt < limits.unreachedRepliesMax;
 }
 
-/** Takes over the whole model, unless live changes have led further meanwhile: a router never goes back. */
+/**
+ * Replaces the router's model with the fetched one, unless live changes have already brought the router to that
+ * position or beyond. A router never moves backwards.
+ */
 function take(follow: Follow, entities: readonly Entity[], position: Position, out: FollowEffects): Follow {
   out.push({ effect: 'count', counter: 'resyncs' });
   if (follow.held !== null && comparable(follow.held, position) && follow.held.index >= position.index) return follow;
@@ -340,7 +350,10 @@ function take(follow: Follow, entities: readonly Entity[], position: Position, o
   return { ...follow, held: position, part };
 }
 
-/** Whether a first page is older than the router's model, which would lead back, or older than the timeline of the target. */
+/**
+ * Checks whether the first page of a model is too old: `than-held` if it would move the router backwards or is on a
+ * conflicting timeline, and `than-target` if its timeline is older than that of the target.
+ */
 function olderThanKnown(follow: Follow, position: Position, out: FollowEffects): 'than-target' | 'than-held' | null {
   const { target } = follow;
   const known = historyOf(follow);
@@ -355,19 +368,23 @@ function olderThanKnown(follow: Follow, position: Position, out: FollowEffects):
 }
 
 /**
- * Events named a newer timeline that the controllers do not know. The controllers may lag; but a single wrong event must not cut the router
- * off, so after some answers it continues with the controllers' timeline.
+ * Handles an answer whose timeline is older than the one that events have named. The controllers may just be lagging,
+ * so the router retries. After several such answers it continues with the controllers' timeline, because a single wrong
+ * event must not cut it off.
  */
 function onOlderReply(follow: Follow, sync: ModelSync, out: FollowEffects): Follow {
   const olderReplies = sync.olderReplies + 1;
-  // The controllers answer, so earlier failures are no reason to wait long.
+  // The controllers are answering, so earlier failures must not lengthen the backoff.
   const attempt = Math.min(sync.attempt, sync.olderReplies);
   if (olderReplies < limits.olderRepliesMax) return retry(follow, { ...sync, olderReplies, attempt }, 0, out);
   const forgetful = giveUp(follow, out);
   return follow.held === null ? startModel(forgetful, 0, out) : startChanges(forgetful, 0, out);
 }
 
-/** Null if the change cannot be applied, because it brings further entities into the router's part of the model. */
+/**
+ * Applies a change. Returns null if the change cannot be applied, because it extends the router's part of the model
+ * with entities that the router does not have.
+ */
 function apply(follow: Follow, change: ModelChange, source: 'event' | 'sync', out: FollowEffects): Follow | null {
   const part = follow.part === null ? null : partAfter(follow.part, change);
   if (part === null && follow.part !== null) return null;
@@ -375,7 +392,7 @@ function apply(follow: Follow, change: ModelChange, source: 'event' | 'sync', ou
   return { ...follow, held: change.position, part };
 }
 
-/** Applies waiting changes that are next in order. */
+/** Applies the buffered changes that follow the router's position without a gap. */
 function drain(follow: Follow, out: FollowEffects): Follow {
   if (follow.buffer.size === 0) return follow;
   let next = follow;
@@ -410,7 +427,10 @@ function reached(follow: Follow): boolean {
   );
 }
 
-/** Remembers the furthest position heard of, and drops waiting changes of any other timeline. */
+/**
+ * Advances `target` to `position` if that is further ahead. If the target moves to another timeline, the buffered
+ * changes are dropped.
+ */
 function raise(follow: Follow, position: Position): Follow {
   const { target } = follow;
   if (target !== null && relateTimelines(target.timeline, position.timeline) === 'older') return follow;
@@ -438,7 +458,7 @@ function startChanges(follow: Follow, waitMs: number, out: FollowEffects): Follo
   return { ...follow, sync };
 }
 
-/** @param spreadMs each router waits a random part of this time, because all of them hear the same event at once */
+/** @param spreadMs the router waits a random part of this time, because all routers receive the same event at once */
 function startModel(follow: Follow, spreadMs: number, out: FollowEffects, atLeast: Position | null = null): Follow {
   if (follow.sync?.what === 'model') return follow;
   const sync = newModelSync(0, atLeast);
@@ -448,13 +468,17 @@ function startModel(follow: Follow, spreadMs: number, out: FollowEffects, atLeas
 }
 
 /**
- * The change at `position` brings entities into the part that it does not contain: fetch the model from that position or later.
+ * Fetches the model at `position` or later, because the change at that position extends the router's part with entities
+ * that the router does not have.
  */
 function takeUpTo(follow: Follow, position: Position, out: FollowEffects): Follow {
   return startModel(follow, limits.modelSpreadMs, out, position);
 }
 
-/** Requests the whole model in place of the current request. Only the first attempt begins without a wait. */
+/**
+ * Replaces the current request with a request for the model. If the model was already being fetched, starts again from
+ * the first page after a backoff.
+ */
 function beginModel(follow: Follow, sync: Sync, out: FollowEffects, atLeast: Position | null = null): Follow {
   if (sync.what === 'changes') return ask(follow, newModelSync(0, atLeast), out);
   return retry(follow, { ...sync, pages: null }, 0, out);

@@ -1,6 +1,6 @@
 /**
- * The hello between a router and the controllers: whom the router asks, how versions and timelines are checked, and the list of
- * controllers that comes with the answer. Pure.
+ * The hello, which is the handshake between a router and the controllers. This module chooses the controller to ask,
+ * checks versions and timelines, and handles the list of controllers in the answer. Pure.
  */
 import * as z from 'zod';
 import { isRetryable, QuorateError, type WireError } from '../errors.js';
@@ -78,7 +78,8 @@ function onAccepted(turn: Turn, reply: Welcome): void {
   const session: Session = { controller: reply.controller, protocolVersion: reply.protocolVersion, heartbeatMs };
   turn.state = { ...turn.state, session, hello: { ...turn.state.hello, attempt: 0, refusal: null, others: null } };
   if (!isFirst) {
-    // Tell all controllers soon which one accepted the router, instead of at the next heartbeat.
+    // If a different controller has accepted the router, send an early heartbeat, so that all controllers learn of
+    // that.
     if (before?.controller !== reply.controller)
       timer(turn, 'heartbeat', 0, Math.min(heartbeatMs, limits.resyncedHeartbeatMs));
     return;
@@ -89,8 +90,8 @@ function onAccepted(turn: Turn, reply: Welcome): void {
 }
 
 /**
- * A controller refuses the hello. If only its version is the reason, try every other controller that may speak the router's
- * version first.
+ * Handles a refused hello. If the reason is an unsupported version, the router first tries every other controller that
+ * may support its version.
  */
 function onDeclined(turn: Turn, error: WireError): void {
   turn.out.push({ effect: 'count', counter: 'hellosRefused' });
@@ -100,8 +101,8 @@ function onDeclined(turn: Turn, error: WireError): void {
 }
 
 /**
- * The controllers to try next: those named in the refusal, otherwise those in the router's list. Both may be outdated, so they
- * only decide whom to ask.
+ * The controllers to try next: those that the refusal names, or else those in the router's list. Both sources may be
+ * outdated, so they are used only to choose the controllers to ask.
  */
 function othersFor({ endpoints, settings, hello }: RouterState, error: WireError): readonly string[] {
   const named = z.array(identifierSchema).max(controllersMax).safeParse(error.details?.['controllers']);
@@ -123,7 +124,7 @@ function askNext(turn: Turn, last: () => void): void {
   else sayHello(turn, next);
 }
 
-/** No controller accepts this router. */
+/** Handles the case that no controller accepts this router: raises an alarm, and schedules the next hello. */
 function onRefused(turn: Turn, error: WireError): void {
   turn.state = {
     ...turn.state,
@@ -149,7 +150,10 @@ function helloAgain(turn: Turn, waitMaxMs: number = limits.retryWaitMaxMs): void
   helloIn(turn, 'later', waitMs / 4, waitMs);
 }
 
-/** Keeps a hello that is outstanding or due soon. Restarting the timer at each message would postpone the hello for ever. */
+/**
+ * Schedules a hello, unless one is already outstanding or due soon. Restarting the timer for each message could
+ * postpone the hello for ever.
+ */
 export function helloSoon(turn: Turn): void {
   const { outstanding, due } = turn.state.hello;
   if (!outstanding && due !== 'soon') helloIn(turn, 'soon', 0, limits.helloSpreadMs);
@@ -161,9 +165,9 @@ function helloIn(turn: Turn, due: 'soon' | 'later', minMs: number, maxMs: number
 }
 
 /**
- * Returns the rule by which the list was refused, or null.
- * @param heldBefore the list that was held when this one was requested. If a newer list arrived meanwhile, the answer is outdated
- * through nobody's fault, so no alert is raised.
+ * Accepts or refuses a list of controllers. Returns the rule by which the list was refused, or null.
+ * @param heldBefore the router's list at the time when this one was requested. If a newer list has arrived since then,
+ * the answer is merely outdated, so no alert is raised.
  */
 export function takeEndpoints(
   turn: Turn,
@@ -210,13 +214,15 @@ function wasOvertaken(rule: EndpointRule): boolean {
   return rule === 'older' || rule === 'lower-epoch';
 }
 
-/** Says hello again if the controller that accepted this router has left the cluster. */
+/** Sends a new hello if the controller that accepted this router has left the cluster. */
 function onRemoved(turn: Turn, { controllers }: EndpointList): void {
   const { session } = turn.state;
   if (session !== null && !controllers.some(({ id }) => id === session.controller)) helloSoon(turn);
 }
 
-/** Says hello again if the list belongs to a newer timeline, because the model does too. */
+/**
+ * Sends a new hello if the list is on a newer timeline than the router's model, because that model is then outdated.
+ */
 function onNewHistory(turn: Turn, timeline: Timeline): void {
   const { held } = turn.state.follow;
   if (held !== null && relateTimelines(held.timeline, timeline) === 'newer') helloSoon(turn);

@@ -1,21 +1,35 @@
 /** Limits and waits of the router client. */
 export const routerLimits = {
-  /** Changes that are buffered while a gap is filled or the model is fetched. Changes beyond this are requested again. */
+  /**
+   * Maximum number of changes that are buffered while a gap is filled or the model is fetched. After an overflow, they
+   * are requested again.
+   */
   bufferedChangesMax: 2_048,
-  /** Entities in one model. A larger answer is treated as an error of the controller. */
+  /** Maximum number of entities in a model. A larger answer is treated as an error of the controller. */
   modelEntitiesMax: 2_000_000,
-  /** Failed attempts at one page before the router starts the model again, with any controller. */
+  /**
+   * Number of failed attempts at one page after which the router fetches the model from the start, from any controller.
+   */
   pageAttemptsMax: 3,
-  /** Answers from an older timeline before the event that named a newer one is treated as an error. */
+  /**
+   * Number of answers from an older timeline after which the router assumes that the event that named a newer one was
+   * wrong.
+   */
   olderRepliesMax: 8,
-  /** Answers in a row that do not reach the target before the event that named it is treated as an error. */
+  /**
+   * Number of consecutive answers short of the target position after which the router assumes that the event that named
+   * it was wrong.
+   */
   unreachedRepliesMax: 8,
-  /** Events of two leaders may overlap and arrive out of order, so wait up to this time for a gap to close by itself. */
+  /**
+   * Longest wait before missing changes are requested. Events of two leaders may arrive out of order, so the missing
+   * ones may still come.
+   */
   gapWaitMs: 50,
   /** Failed requests are repeated after a random wait that doubles from the minimum to the maximum. */
   retryWaitMinMs: 100,
   retryWaitMaxMs: 15_000,
-  /** After a reconnect the hellos are spread over this time, so that a thousand routers do not speak at once. */
+  /** After a reconnect, hellos are spread over this time, so that a thousand routers do not send theirs at once. */
   helloSpreadMs: 500,
   /**
    * After an event that makes every router ask for the model, each waits a random part of this time, so that the requests
@@ -24,36 +38,38 @@ export const routerLimits = {
   modelSpreadMs: 250,
   /** After it fetched the whole model, a router reports its position within this time. */
   resyncedHeartbeatMs: 250,
-  /** Routers spread their answers to a question to all routers over this time. */
+  /** When all routers are asked for a report, they spread their answers over this time. */
   reportSpreadMs: 100,
   /** Longest wait of a refused router before it asks again, because the controllers may have been upgraded. */
   refusedRetryMs: 30_000,
   /**
-   * Longest wait between hellos while no controller of the router's cluster answers. It is the usual interval of heartbeats,
-   * so that blank controllers and other clusters of the same name learn of the router as soon as of any other.
+   * Longest wait between hellos while no controller of the router's cluster answers. It equals the usual heartbeat
+   * interval, so that blank controllers and other clusters of the same name notice this router as quickly as one that
+   * sends heartbeats.
    */
   unservedRetryMs: 5_000,
-  /** An alert of one kind is sent once in this time. */
+  /** An alert of the same kind is raised at most once in this time. */
   alertWindowMs: 60_000,
-  /** Alerts waiting for a leader; beyond this, the oldest is dropped. */
+  /** Maximum number of alerts that wait for a leader. Beyond this, the oldest is dropped. */
   alertsPendingMax: 32,
   helloTimeoutMs: 3_000,
   syncTimeoutMs: 10_000,
   alertTimeoutMs: 3_000,
   /**
-   * Extra time for an answer that arrived in time at a router too busy to handle it. The client library keeps such requests until
-   * then: a few dozen at most, because there is one of each kind at a time and waits double.
+   * Extra time for which a request stays open, so that a busy router can still read an answer that arrived in time. The
+   * client library keeps at most a few dozen such requests, because only one of each kind is sent at a time, and the
+   * retry delays double.
    */
   lateAnswerMaxMs: 60_000,
-  /** Changes that an iteration may fall behind before it ends with `overloaded`. */
+  /** Number of changes by which an iteration may fall behind before it ends with `overloaded`. */
   iterationBehindMax: 65_536,
   /** Waits between attempts to connect to NATS before the first success. */
   connectWaitMinMs: 250,
   connectWaitMaxMs: 5_000,
   /**
-   * Interval of the round trips that prove the connection to NATS, and the wait for each answer. A round trip costs the server
-   * as much as an event. A server that sends a burst of events to thousands of routers answers seconds late, and if they all
-   * reconnected then, it would have more to do than before.
+   * Interval between the round trips that check the connection to NATS, and the timeout of each. It is long for two
+   * reasons. A round trip costs the server as much as an event. Also, a server that sends a burst of events to
+   * thousands of routers answers seconds late, and if they all reconnected then, its load would only grow.
    */
   provenEveryMs: 5_000,
   /** If no NATS server answers for this long and the router has learned other addresses, it makes a new connection with those. */
@@ -67,17 +83,19 @@ export const routerLimits = {
   /** A rejected change is offered again after a wait that doubles from the minimum to the maximum. */
   applyRetryMinMs: 1_000,
   applyRetryMaxMs: 30_000,
-  /** Entities that are applied or saved before other work gets its turn. */
+  /** Number of entities that are applied or saved before the client yields to the event loop. */
   sliceEntities: 500,
   /** The model is saved this long after a change, together with all changes made meanwhile. */
   saveDelayMs: 2_000,
-  /** A model that takes long to save waits this many times as long, up to `saveConfirmMs`. */
+  /**
+   * If saving is slow, the next save is delayed by this many times the duration of the last one, up to `saveConfirmMs`.
+   */
   saveDelayFactor: 20,
   /** Interval at which a live router records on disk that its saved model is still current. */
   saveConfirmMs: 60_000,
-  /** Copies of earlier timelines that are kept beside the saved model. */
+  /** Maximum number of models of earlier timelines that are kept beside the saved model. */
   earlierCopiesMax: 5,
-  /** Shorter waits for a heartbeat are not rounded to a time slot, which would change them too much. */
+  /** Heartbeat delays below this are not rounded to a time slot, because rounding would change them too much. */
   slottedHeartbeatMinMs: 2_000,
   heartbeatMinMs: 50,
   heartbeatMaxMs: 60_000,

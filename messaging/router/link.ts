@@ -30,13 +30,13 @@ export interface LinkOptions {
 }
 
 export interface LinkHandlers {
-  /** The subscriptions are active: messages published from now on arrive. */
+  /** Called once the subscriptions are active, so that messages published from now on are received. */
   connected(server: string): void;
   disconnected(): void;
   /** An attempt to connect failed; the link tries again. */
   unreachable(error: Error): void;
   change(change: ModelChange): void;
-  /** Not validated here: `endpoints.ts` applies its own rules to any value. */
+  /** Called with a list of controllers that is not validated yet. `endpoints.ts` validates it. */
   endpoints(list: unknown): void;
   direct(direct: RouterDirect): void;
   undecodable(subject: string): void;
@@ -73,7 +73,7 @@ export class RouterLink {
     await connection.close().catch(() => {});
   }
 
-  /** Null: no answer arrived, or one that does not satisfy the schema. */
+  /** Sends a request. Resolves to null if no answer arrives, or if the answer does not match the schema. */
   async request<Schema extends z.ZodType>(
     verb: RouterVerb,
     body: unknown,
@@ -91,15 +91,16 @@ export class RouterLink {
       if (parsed.success) return parsed.data;
       this.#options.handlers.undecodable(subject);
     } catch {
-      // No responders, a timeout and a lost connection all mean: ask again.
+      // No responders, a timeout and a lost connection are all handled alike: the caller retries.
     }
     return null;
   }
 
   /**
-   * Null if no answer arrives in time. Time during which this process was suspended or too busy to read does not count. After the
-   * timeout a round trip to the server settles it: a connection delivers in order, so an answer that the server had sent before
-   * is here by then. Without this, thousands of routers on one busy machine would discard their answers and ask again.
+   * Sends a request, and resolves to null if no answer arrives in time. Time during which this process was suspended or
+   * too busy to read must not count, so after the timeout it makes one round trip to the server. A connection delivers
+   * in order, so any answer that the server had already sent has arrived by then. Without this, thousands of routers on
+   * one busy machine would discard their answers and ask again.
    */
   async #answerTo(connection: NatsConnection, subject: string, body: string, timeoutMs: number): Promise<Msg | null> {
     let cancel = (): void => undefined;
@@ -121,7 +122,8 @@ export class RouterLink {
 
   publish(verb: RouterVerb, body: unknown): void {
     const connection = this.#connection;
-    // While disconnected, the library would keep the message and send it later: an outdated heartbeat would mislead.
+    // Drop the message while disconnected. The library would buffer it and send it later, and an outdated heartbeat
+    // would be misleading.
     if (connection === null || connection.isClosed() || !this.#isUp) return;
     connection.publish(this.#subjects.routerRequest(this.#options.router, verb), JSON.stringify(body));
   }
@@ -139,7 +141,7 @@ export class RouterLink {
         inbox: this.#subjects.inbox('router', router),
         provenEveryMs: limits.provenEveryMs,
         patienceMs: () => limits.provenEveryMs,
-        // A first attempt that fails is reported below.
+        // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
         onConnectFailure: (failure) => {
           if (this.#connection !== null && !this.#closed) handlers.unreachable(failure);
         },
@@ -159,7 +161,7 @@ export class RouterLink {
     }
   }
 
-  /** The flush returns once the server has processed the subscriptions. */
+  /** Reports the link as connected, after a flush has confirmed that the server has processed the subscriptions. */
   async #up(connection: NatsConnection): Promise<void> {
     await connection.flush().catch(() => {});
     if (connection !== this.#connection || connection.isClosed()) return;
@@ -189,7 +191,10 @@ export class RouterLink {
     }
   }
 
-  /** The library only tries the servers that it was first given. If there are others, connect anew, so that all are tried. */
+  /**
+   * Closes the connection if the list of servers has changed, so that a new connection tries all of them. The library
+   * tries only the servers that it was first given.
+   */
   #replaceIfOutdated(connection: NatsConnection): void {
     const servers = this.#options.servers().flat();
     const isOutdated =
@@ -198,7 +203,10 @@ export class RouterLink {
       void connection.close().catch(() => {});
   }
 
-  /** The connection was replaced, or the library gave up, as it does after repeated refusals of the credentials. */
+  /**
+   * Opens a new connection after the old one was closed, either to replace it or because the library gave up. The
+   * library does that after repeated refusals of the credentials.
+   */
   #onClosed(connection: NatsConnection): void {
     if (this.#closed || connection !== this.#connection) return;
     this.#connection = null;
@@ -216,7 +224,7 @@ export class RouterLink {
           try {
             handle(message);
           } catch (failure) {
-            // An exception here would make the library close the connection.
+            // Do not let the exception escape, because the library would then close the connection.
             handlers.failed(toQuorateError(failure));
           }
         },

@@ -1,6 +1,6 @@
 /**
- * The file in which a router keeps its model. It is an export in JSON, with the router's id and scope added to the header, so
- * `quorate import` reads it. A file that cannot be used is a finding, never an error.
+ * The file in which a router keeps its model. It is a JSON export with the router's id and scope added to the header,
+ * so `quorate import` can read it. Reading never throws: if the file cannot be used, the result gives the reason.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -48,7 +48,10 @@ const fileSchema = z.object({
   exportedAt: z.iso.datetime(),
   entities: z.array(entitySchema),
   entitiesSha256: z.string(),
-  /** The hash of an export covers only its entities, but a wrong position would make the router skip changes. */
+  /**
+   * A separate hash for the position. The hash of an export covers only its entities, but a damaged position would make
+   * the router skip changes.
+   */
   positionSha256: z.string().optional(),
 });
 const newerFileSchema = z.object({ format: z.literal('quorate-export'), formatVersion: z.int().min(2) });
@@ -58,7 +61,7 @@ const confirmationSchema = z.object({ position: positionSchema, liveAt: z.number
 
 export interface ReadOptions extends Owner {
   readonly directory: string;
-  /** The list of controllers on disk, which says which cluster the router belongs to. */
+  /** The saved list of controllers, which identifies the cluster that the router belongs to. */
   readonly list: EndpointList | null;
   readonly ageMaxMs: number;
   readonly now: number;
@@ -102,14 +105,14 @@ function strangerIn(file: SavedFile, { cluster, router, scope, list }: ReadOptio
   if (file.router !== router) return file.router === undefined ? 'no router' : `the router ${file.router}`;
   if (file.scope !== scope) return `the scope ${file.scope}`;
   if (list === null) return null;
-  // After an adoption, the list is saved before the model.
+  // Also accept a model of an adopted cluster, because after an adoption the list is saved before the model.
   const isOfCluster = [list.clusterId, ...(list.succeeds ?? [])].includes(file.clusterId ?? list.clusterId);
   if (!isOfCluster) return `another cluster of this name (cluster id ${file.clusterId})`;
   const isRival = relateTimelines(list.position.timeline, file.position.timeline) === 'conflict';
   return isRival ? `the timeline ${file.position.timeline.id}, which this cluster does not have` : null;
 }
 
-/** 0 if there is no confirmation for this position. */
+/** Returns the time when the model at this position was last confirmed as current, or 0 if it never was. */
 async function confirmedAt(directory: string, position: Position): Promise<number> {
   const text = await readFile(join(directory, confirmationFileName), 'utf8').catch(() => '');
   const { data } = confirmationSchema.safeParse(parseOrUndefined(text));
@@ -124,7 +127,10 @@ export function writeModelFile(path: string, owner: Owner, copy: ModelCopy): Pro
   return replaceFile(path, piecesOf(owner, copy));
 }
 
-/** Each piece is made when the one before it is written, so a large model does not block the router. */
+/**
+ * Generates the file in pieces. Each piece is created after the previous one was written, so a large model does not
+ * block the router.
+ */
 function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generator<string> {
   const { clusterId, position } = copy;
   const entities = copy.entities.toSorted(byKindAndId);

@@ -1,6 +1,7 @@
 /**
- * Decides when a router's model is written to disk. It never overwrites what may be the last copy of something: a file that was
- * ignored at the start is moved aside, and a model that loses entities to a new timeline is first written to a file of its own.
+ * Decides when a router's model is written to disk. It never overwrites data that may be the last copy. A file that was
+ * ignored at the start is renamed, and if a new timeline removes entities, the previous model is first written to a
+ * separate file.
  */
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -28,7 +29,7 @@ export interface ModelSaverOptions extends Owner {
   readonly directory: string;
   readonly model: ModelView;
   readonly clock: RouterClock;
-  /** What the router found at its start. */
+  /** The result of reading the model file at the start. */
   readonly finding: ModelFinding;
   readonly ageMaxMs: number;
   readonly raise: (alarm: NewAlarm) => void;
@@ -36,13 +37,16 @@ export interface ModelSaverOptions extends Owner {
 
 export class ModelSaver {
   readonly #options: ModelSaverOptions;
-  /** Models of timelines that the router has left, until it is clear whether they lost something. */
+  /**
+   * Models of timelines that the router has left. Each is kept until it is known whether the new timeline lacks any of
+   * its entities.
+   */
   #earlier: readonly ModelCopy[] = [];
   #hasIgnoredFile: boolean;
   #clusterId: string | null;
   #saved: Position | null;
   #isLive = false;
-  /** End of the last time in which the router was live. */
+  /** The time when the router last stopped being live. */
   #liveAt: number | null;
   #confirmedAt: number | null;
   #delayMs: number = limits.saveDelayMs;
@@ -62,7 +66,10 @@ export class ModelSaver {
     this.#confirmLater();
   }
 
-  /** Entities or the timeline have changed. A position that moves on alone waits for the next confirmation. */
+  /**
+   * Schedules a save after entities or the timeline have changed. If only the position advances, it is saved by the
+   * periodic confirmation instead.
+   */
   changed(clusterId: string | null): void {
     this.#clusterId = clusterId;
     this.#cancelSave ??= this.#options.clock.after(this.#delayMs, () => {
@@ -82,7 +89,7 @@ export class ModelSaver {
     this.#isLive = isLive;
   }
 
-  /** Saves what is not on disk yet. */
+  /** Stops the timers, and saves any unsaved changes. */
   close(): Promise<void> {
     this.#cancelSave?.();
     this.#cancelConfirm();
@@ -110,7 +117,7 @@ export class ModelSaver {
     return { clusterId: this.#clusterId, position: model.position, entities, liveAt };
   }
 
-  /** Writes run one after another. After a failure, the next change or confirmation tries again. */
+  /** Queues a write behind the previous one. After a failure, the next change or confirmation retries it. */
   #save(): Promise<void> {
     this.#writing = this.#writing
       .then(() => (this.#options.model.position === this.#saved ? this.#confirm() : this.#write()))
@@ -138,7 +145,7 @@ export class ModelSaver {
     const copy = this.#copy();
     if (copy === null) return;
     const startedAtMs = clock.now();
-    // Judge these in the same turn as the copy, because the model may change during the writes.
+    // Count the lost entities before the first `await`, because the model may change during the writes.
     const judged = this.#earlier.map((earlier) => ({ earlier, lost: lostFrom(earlier, model) }));
     const isComplete = this.#isLive;
     const path = join(directory, modelFileName);

@@ -11,8 +11,8 @@ import { frozen } from './frozen.js';
 import { contains, type Part } from './part.js';
 
 /**
- * A live, read-only view of the newest state. It cannot change between two `await`s of the application. Its entities are frozen:
- * copy an array before you sort it.
+ * A live, read-only view of the router's model. It never changes while the application's synchronous code is running.
+ * Its entities are frozen, so copy an array before you sort it.
  */
 export interface ModelView {
   get(kind: string, id: string): Entity | undefined;
@@ -22,7 +22,7 @@ export interface ModelView {
   kinds(): readonly string[];
   /** Number of entities of all kinds. */
   readonly size: number;
-  /** The model's position; null: no model has been received yet. */
+  /** The model's position; null if no model has been received yet. */
   readonly position: Position | null;
 }
 
@@ -76,15 +76,16 @@ export class RouterModel implements ModelView {
   }
 
   /**
-   * Applies one change and returns its effect for the application. A router that holds only a part sees nothing of entities
-   * outside it; an entity that enters the part is `created`, one that leaves it is `deleted`.
-   * @param part the part after the change; null where the whole model is held
+   * Applies one change, and returns the changes that the application sees. A router that holds only a part of the model
+   * sees no entities outside that part. An entity that enters the part is reported as `created`, and one that leaves it
+   * as `deleted`.
+   * @param part the part after the change; null if the router holds the whole model
    */
   apply(change: ModelChange, source: RouterChange['source'], part: Part | null): readonly RouterChange[] {
     return this.#applyAll([change], change.position, source, part);
   }
 
-  /** Continues on a new timeline, with the entities that differ there. */
+  /** Moves to a new timeline, and applies the differences between the old timeline and the new one. */
   continueAt(position: Position, changes: readonly EntityDifference[], part: Part | null): readonly RouterChange[] {
     return this.#applyAll(changes, position, 'model', part);
   }
@@ -119,7 +120,7 @@ export class RouterModel implements ModelView {
     return changes;
   }
 
-  /** Moves to the controllers' `position`; nothing in the model changed on the way. */
+  /** Advances the position without changing any entity. */
   advance(position: Position): void {
     this.#position = frozen(position);
   }
@@ -190,7 +191,7 @@ export class RouterModel implements ModelView {
   }
 }
 
-/** Equal versions do not prove equal contents, because another timeline may have reused a version. */
+/** Compares the contents as well as the versions, because another timeline may have reused a version. */
 function isSame(one: Entity, other: Entity): boolean {
   return (
     one.version === other.version && one.updatedAt === other.updatedAt && JSON.stringify(one) === JSON.stringify(other)

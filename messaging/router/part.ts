@@ -1,14 +1,15 @@
 /**
- * The part of the model that one router needs: itself, the policies that select it, the services and identities that those
- * policies join, and the configs of itself and of those services, with their types.
+ * The part of the model that one router needs: its own entity, the policies that select it, the services and identities
+ * that those policies select, and the configs of the router and of those services, with their types.
  *
- * Controllers choose the part when they send the model. From then on the router keeps it up to date with the same rules, from the
- * changes that all routers receive. The router can do this because membership in the part depends only on its own entity and its
- * policies. One case needs a controller: when a change selects *more* entities, or refers to another config, the router does not
- * have those entities. Such a change is not applied, and the part is fetched again.
+ * Controllers select the part when they send the model. From then on, the router keeps it up to date by applying the
+ * same rules to the changes that all routers receive. That works because the router's own entity and its policies
+ * determine what belongs to the part. Only one case needs a controller: if a change selects *more* entities, or refers
+ * to another config, the router does not have those entities. It then fetches the part again instead of applying the
+ * change.
  *
- * Pure; a `Part` is never changed. The alternative, sending each router its own changes, would cost the leader work and memory
- * for each router.
+ * The alternative, sending each router its own changes, would cost the leader work and memory for each router. The
+ * functions are pure, and a `Part` is immutable.
  */
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
@@ -17,7 +18,7 @@ import { attributesOf, type PolicySide, type Selection, selectionOf, selects } f
 /** The router and its policies, which decide what else belongs to the part. */
 export interface Part {
   readonly router: string;
-  /** The router's entity; null: it is not in the model, and no policy selects it. */
+  /** The router's own entity. Null if it is not in the model, in which case no policy selects the router. */
   readonly self: Entity | null;
   /** Policies that select the router, by id. */
   readonly policies: ReadonlyMap<string, Entity>;
@@ -27,7 +28,7 @@ export interface Part {
   readonly configs: ReadonlyMap<string, string>;
 }
 
-/** @param entities the part, possibly with other entities, which have no effect. */
+/** @param entities the entities of the part. Any others in the list are ignored. */
 export function partOf(router: string, entities: readonly Entity[]): Part {
   const self = entities.find((entity) => entity.kind === 'router' && entity.id === router) ?? null;
   const policies = entities.filter((entity) => entity.kind === 'policy' && selectsRouter(entity, self));
@@ -39,7 +40,7 @@ export function partOf(router: string, entities: readonly Entity[]): Part {
   return withoutUnused({ router, self, policies: byId(policies), configured: byId(configured), configs });
 }
 
-/** Drops the services that no policy joins, and the configs that nothing refers to. */
+/** Drops the services that no policy selects, and the configs that nothing refers to. */
 function withoutUnused(part: Part): Part {
   if (part.configs.size === 0) return part;
   const { router, self, policies } = part;
@@ -114,7 +115,8 @@ function withService(part: Part, service: Entity, isDeleted: boolean): Part | nu
 function withSelf(part: Part, self: Entity | null): Part | null {
   if (self === null) return { ...part, self, policies: new Map() };
   if (lacksConfig(part, self)) return null;
-  // A policy that the router does not hold may select its new attribute.
+  // If the router gains an attribute, fetch the part again, because a policy that it does not hold may select that
+  // attribute.
   const had = part.self === null ? null : new Set(attributesOf(part.self));
   if (had === null || attributesOf(self).some((attribute) => !had.has(attribute))) return null;
   return { ...part, self, policies: new Map([...part.policies].filter(([, policy]) => selectsRouter(policy, self))) };
@@ -137,7 +139,8 @@ function mayJoinMore(before: Entity | undefined, after: Entity): boolean {
     if (now.size === 0) return false;
     if (before === undefined || [...now].some((role) => !were.has(role))) return true;
     const { semantic } = selectionOf(after, side);
-    // The same roles may select more entities with the other semantic. For `AllOf`, so does removing an attribute.
+    // The same roles may select more entities if the semantic changes. With `AllOf`, removing an attribute may also
+    // select more.
     return semantic !== selectionOf(before, side).semantic || (semantic === 'AllOf' && now.size !== were.size);
   });
 }

@@ -1,6 +1,7 @@
 /**
- * Decides when a router sends an extra heartbeat to report progress. After a quiet time it does so at once. While changes keep
- * coming the pauses double, so that a fleet under constant writes sends hardly more than its regular heartbeats.
+ * Decides when a router sends an extra heartbeat to report its progress. After a quiet period, it reports at once.
+ * While changes keep coming, the pause between reports doubles, so that routers under constant writes send hardly more
+ * than their regular heartbeats.
  */
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
@@ -18,7 +19,7 @@ export class ReportPacer {
     this.#send = send;
   }
 
-  /** The report differs from the last one that was sent. */
+  /** Schedules a heartbeat, because the report differs from the last one that was sent. */
   changed(): void {
     this.#hasNews = true;
     if (this.#cancel !== null) return;
@@ -27,12 +28,15 @@ export class ReportPacer {
     this.#sendAfter(Math.max(0, this.#pauseMs - quietMs));
   }
 
-  /** Ends the pause, because somebody waits for the report. */
+  /**
+   * Sends unreported progress now, skipping the rest of the pause. Call this when a controller is waiting for the
+   * report.
+   */
   hurry(): void {
     if (this.#hasNews) this.#sendAfter(0);
   }
 
-  /** A heartbeat has carried the present report. */
+  /** Records that a heartbeat has carried the current report. */
   sent(): void {
     this.#hasNews = false;
   }

@@ -10,7 +10,7 @@ import { ReportPacer } from './report-pacer.js';
 
 export interface ReporterOptions {
   readonly handler: ApplyHandler;
-  /** The handler begins with the entities that this model holds now. */
+  /** The handler first receives the entities that this model already holds. */
   readonly model: ModelView;
   readonly clock: RouterClock;
   readonly log: RouterLog;
@@ -43,7 +43,7 @@ export class Reporter {
     this.#applier.push(change);
   }
 
-  /** Every change up to `position` has been pushed. */
+  /** Records that every change up to `position` has been pushed. */
   reached(position: Position): void {
     this.#applier.reached(position);
   }
@@ -57,7 +57,7 @@ export class Reporter {
     return this.report();
   }
 
-  /** Sends progress that is not reported yet without a further pause. */
+  /** Sends any unreported progress without waiting for the next scheduled report. */
   hurry(): void {
     this.#pacer.hurry();
   }

@@ -1,8 +1,8 @@
 /**
- * The router's state machine, as a pure function: `reduce(state, input, nowMs)` returns the next state and the effects to carry
- * out. `greeting.ts` handles the hello and the list of controllers, `follow.ts` keeps the model up to date, and `turn.ts` holds
- * what both need. There is no clock, randomness or I/O: a wait is an effect with a minimum and a maximum, and the shell draws a
- * time between them.
+ * The router's state machine, as a pure function: `reduce(state, input, nowMs)` returns the next state and the effects
+ * to carry out. `greeting.ts` handles the hello and the list of controllers, `follow.ts` keeps the model up to date,
+ * and `turn.ts` contains their shared types and helpers. There is no clock, randomness or I/O. A timer is an effect
+ * with a minimum and a maximum, and the client (`client.ts`) picks a random time between them.
  */
 import type { Position, Timeline } from '../position.js';
 import { protocolVersion } from '../protocol.js';
@@ -109,7 +109,8 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
       onAlertAnswered(turn, input.id, input.taken);
       return;
     case 'change':
-      // A controller that refuses this router speaks another version, so do not interpret the rest of its answer.
+      // Ignore changes while the hello is refused, because the controllers may use a protocol version that this router
+      // would misread.
       if (turn.state.hello.refusal !== null) return;
       follow(turn, (state, out) => following.onChange(state, input.change, out));
       return;
@@ -186,7 +187,10 @@ function onDisconnected(turn: Turn): void {
   };
 }
 
-/** Spreads the answers over time, because all routers are asked at once. A repeated question adds no second answer. */
+/**
+ * Schedules a report after a random delay, because all routers are asked at once. A repeated request does not cause a
+ * second report.
+ */
 function reportSoon(turn: Turn, kind: ReportKind): void {
   if (turn.state.session === null || turn.state.reportDue !== null) return;
   turn.state = { ...turn.state, reportDue: kind };

@@ -12,10 +12,12 @@ export interface ServerSources {
 }
 
 /**
- * Lists of servers, one for each connection to attempt, the preferred first. Configured servers come before learned ones, each
- * in random order to spread the routers. A connection demands TLS of all its servers or of none, so learned `tls://` addresses
- * get a list of their own if the configured servers need no TLS, such as a leaf node on the router's machine. A router that is
- * configured with WebSockets keeps to them, because its network may allow nothing else.
+ * Returns one list of servers for each connection to attempt, the preferred list first. Configured servers come before
+ * those learned from the list of controllers, and each group is shuffled to spread the routers.
+ *
+ * A connection requires TLS for all of its servers or for none. So if the configured servers need no TLS, such as a
+ * leaf node on the router's machine, learned `tls://` addresses get a separate list. A router that is configured with
+ * WebSockets uses only WebSockets, because its network may allow nothing else.
  */
 export function serverListsOf(sources: ServerSources, random: () => number): readonly (readonly string[])[] {
   const { configured, hasTlsSettings, list } = sources;

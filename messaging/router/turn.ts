@@ -28,11 +28,12 @@ export interface RouterSettings {
 }
 
 /**
+ * The phase of a router.
  * - `disconnected`: no NATS server is reachable.
  * - `greeting`: no controller has answered the hello yet.
- * - `refused`: the controllers do not accept this router; it asks again from time to time.
+ * - `refused`: the controllers do not accept this router, and it retries periodically.
  * - `syncing`: changes or the whole model are being fetched.
- * - `live`: the router holds every change that it has heard of.
+ * - `live`: the router has caught up with every change that it knows of.
  */
 export type RouterPhase = 'disconnected' | 'greeting' | 'refused' | 'syncing' | 'live';
 
@@ -44,19 +45,20 @@ export interface RouterState {
     readonly outstanding: boolean;
     /** Set while a timer for the next hello runs: `soon` after a connection or a message, `later` after a failure. */
     readonly due: 'soon' | 'later' | null;
-    /** The controller that received the newest hello; null: any. */
+    /** The controller to which the newest hello was sent; null if it was sent to any controller. */
     readonly controller: string | null;
     /** The list of controllers that the router held when it sent the hello. */
     readonly endpoints: EndpointList | null;
     readonly attempt: number;
     readonly refusal: WireError | null;
     /**
-     * Controllers still to be asked after one refused the router's version. During an upgrade another may accept it, so the
-     * router counts as refused only after all have answered. Null: no such search is under way.
+     * Controllers that are still to be asked after one controller refused the router's version. During an upgrade
+     * another may accept it, so the router counts as refused only after all have been asked. Null if no such search is
+     * in progress.
      */
     readonly others: readonly string[] | null;
   };
-  /** Agreed at the last hello on this connection. */
+  /** The settings agreed at the last accepted hello on this connection. */
   readonly session: Session | null;
   /** The checksum of the router's model that the next heartbeat will include, if any. */
   readonly reportDue: ReportKind | null;
@@ -79,12 +81,12 @@ export type RouterInput =
   | { readonly input: 'start'; readonly finding: EndpointFinding }
   | { readonly input: 'connected' }
   | { readonly input: 'disconnected' }
-  /** Null: no answer, or an unreadable one. */
+  /** `reply` is null if there was no answer, or an unreadable one. */
   | { readonly input: 'hello-answered'; readonly request: number; readonly reply: HelloReply | null }
   | { readonly input: 'sync-answered'; readonly request: number; readonly outcome: following.SyncOutcome }
   | { readonly input: 'alert-answered'; readonly id: string; readonly taken: boolean }
   | { readonly input: 'change'; readonly change: ModelChange }
-  /** Not yet validated. */
+  /** `list` is not validated yet. */
   | { readonly input: 'endpoints'; readonly list: unknown }
   | { readonly input: 'endpoints-unsaved'; readonly reason: string }
   | { readonly input: 'direct'; readonly direct: RouterDirect }
@@ -107,7 +109,7 @@ export type RouterEffect =
   | { readonly effect: 'count'; readonly counter: RouterCounter }
   /** Starts the named timer, replacing a running one, with a random time between the two limits. */
   | { readonly effect: 'timer'; readonly timer: RouterTimer; readonly minMs: number; readonly maxMs: number }
-  /** Sent to any controller where `controller` is null. */
+  /** Sends a hello to `controller`, or to any controller if that is null. */
   | {
       readonly effect: 'hello';
       readonly request: number;
@@ -171,7 +173,10 @@ export function raise(turn: Turn, given: NewAlarm): void {
   sendAlert(turn);
 }
 
-/** Alerts need only a connection, because a refused router has something to report too. */
+/**
+ * Sends the next pending alert. This needs a connection but no session, because a refused router must be able to report
+ * that.
+ */
 export function sendAlert(turn: Turn): void {
   const { alerts, connected } = turn.state;
   const alert = connected ? nextToSend(alerts) : null;
