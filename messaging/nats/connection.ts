@@ -1,6 +1,7 @@
 /**
- * The connection to NATS. Only this module and its helpers beside it know the client library. The connection reconnects for ever,
- * notices a dead server within two seconds, and turns the library's errors into QuorateErrors.
+ * The connection to NATS. Only the modules in this folder use the client library directly. The connection reconnects
+ * indefinitely, detects a dead server within two seconds by default, and converts the library's errors to
+ * QuorateErrors.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -32,7 +33,7 @@ export type { Msg, NatsConnection, Subscription } from 'nats';
 export { headers as natsHeaders } from 'nats';
 export type { ConnectionOptions } from './options.js';
 
-/** Types of what `connection.status()` reports. */
+/** The event types that `connection.status()` reports. */
 export const NatsEvents = {
   Disconnect: 'disconnect',
   Reconnect: 'reconnect',
@@ -46,11 +47,17 @@ export type NatsEvents = (typeof NatsEvents)[keyof typeof NatsEvents];
 const provenEveryMs = 1_000;
 const reconnectWaitMs = 100;
 const reconnectJitterMs = 100;
-/** Wait after refused credentials, which the server will hardly accept a moment later. */
+/**
+ * Delay before reconnecting after the credentials were refused. It is long, because the server is unlikely to accept
+ * them a moment later.
+ */
 const refusedWaitMs = 2_000;
-/** Refusals in a row that end the first attempt to connect. */
+/** Number of consecutive refusals of the credentials after which the initial connection fails. */
 const refusalsMax = 2;
-/** The reason for a refusal after the login is lost in about one of three attempts, because the server closes the socket. */
+/**
+ * Maximum number of trial connections to find out why a server refuses the client. The server closes the socket after a
+ * refusal, so the reason is lost in about one of three attempts.
+ */
 const trialsMax = 12;
 
 /** @throws QuorateError `nats-unreachable`, `nats-refused` or `invalid-config`. */
@@ -105,8 +112,8 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
   let isConnected = false;
   let attempts = 0;
   let reason: Error | undefined;
-  // The library tells `waitOnFirstConnect` of each failed attempt, unless the host name was not found. So a second attempt
-  // without any reason for the first one means that.
+  // The library calls `waitOnFirstConnect` after each failed attempt, except when the host name could not be resolved.
+  // So if there were several attempts and no reason was recorded, the host name was not found.
   const unexplained = (): Error => new Error(attempts > 1 ? 'its host name is not found' : 'no answer in time');
   const connecting = connectPersistently(
     {
@@ -120,7 +127,7 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
     },
     () => {
       attempts += 1;
-      // Only an error ends the attempts for a host name that is not found.
+      // If the host name cannot be resolved, throwing here is the only way to stop the library's attempts.
       if (!isConnected && performance.now() > lastAttemptAt) throw unexplained();
     },
   );
@@ -143,8 +150,8 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
 }
 
 /**
- * Once connected, keeps reconnecting even if the credentials are refused, because they may be renewed later. `beforeAttempt` ends
- * the attempts by throwing.
+ * Opens a connection that keeps reconnecting even if its credentials are later refused, because they may be renewed.
+ * `beforeAttempt` can stop the attempts by throwing.
  */
 async function connectPersistently(natsOptions: NatsOptions, beforeAttempt?: () => void): Promise<NatsConnection> {
   let isRefused = false;
@@ -165,7 +172,10 @@ async function connectPersistently(natsOptions: NatsOptions, beforeAttempt?: () 
   return connection;
 }
 
-/** Gives up after several refusals in a row, because one server of several may not have the newest list of keys yet. */
+/**
+ * Returns a callback that keeps the initial connection trying until the credentials are refused several times in a row.
+ * A single refusal is not enough, because one of the servers may not have the newest list of keys yet.
+ */
 function untilRefused(): FirstConnectFn {
   let refusals = 0;
   return ({ error }) => {
@@ -198,7 +208,7 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
   };
 }
 
-/** The library calls this at each attempt to connect, so renewed files are used. */
+/** Builds TLS options with getters. The library reads them at each attempt to connect, so it picks up renewed files. */
 function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<NatsOptions['tls']> {
   const now = tlsMaterial(files);
   return {
@@ -226,7 +236,10 @@ function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator
   return undefined;
 }
 
-/** Makes the authenticator again at each attempt to connect. @throws QuorateError `invalid-config` if its file is unusable now. */
+/**
+ * Returns an authenticator that reads its file again at each attempt to connect.
+ * @throws QuorateError `invalid-config` if the file is unusable at the time of this call
+ */
 function renewed(make: () => Authenticator): Authenticator {
   const current = renewable(make);
   return (nonce) => current()(nonce);
@@ -249,7 +262,7 @@ export function asConnectionError(
     });
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (failure === 'unknown-credentials' || failure === 'not-permitted' || tlsRefusal.test(`${code} ${reason}`)) {
-    // The server does not say that credentials have expired.
+    // The server does not report that credentials have expired, so check their expiry here.
     const expired = expiriesOf(files).find(({ expiresAt }) => expiresAt <= Date.now());
     if (expired === undefined) return new QuorateError('nats-refused', refused, { cause: error });
     const since = `${expired.subject} expired at ${new Date(expired.expiresAt).toISOString()}`;
@@ -282,7 +295,10 @@ export function asConnectionError(
   return new QuorateError('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
 }
 
-/** OpenSSL's messages contain addresses of memory and of source code, but its errors have the reason in a field. */
+/**
+ * Extracts the reason from an error. For OpenSSL errors it omits the rest of the message, which contains memory
+ * addresses and source locations.
+ */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if ('reason' in error && typeof error.reason === 'string') return error.reason;
@@ -292,7 +308,7 @@ function reasonOf(error: unknown): string {
 /** TLS alerts by which a server refuses the certificate of a client. */
 const tlsRefusal = /alert.(bad.certificate|certificate.(required|expired|unknown|revoked)|unknown.ca)/i;
 
-/** Codes of TLS errors that mean: the server's certificate comes from an authority that is not trusted here. */
+/** Codes of TLS errors that mean that the server's certificate is signed by an untrusted authority. */
 const strangersCodes: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
   'UNABLE_TO_GET_ISSUER_CERT',

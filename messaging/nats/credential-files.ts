@@ -1,6 +1,7 @@
 /**
- * Reads passwords, tokens, seeds, creds files and certificates. They are checked before connecting, because a damaged file would
- * otherwise look like a server that refuses. They are read again at each attempt to connect, so renewed ones need no restart.
+ * Reads passwords, tokens, seeds, creds files and certificates. They are validated before connecting, because a damaged
+ * file would otherwise look like a refusal by the server. They are read again at each attempt to connect, so renewing
+ * them needs no restart.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -23,7 +24,10 @@ export interface TlsMaterial {
   readonly key: string | undefined;
 }
 
-/** Equal for two paths that lead to the same file, and different for a copy. Undefined if the file is missing. */
+/**
+ * Returns an id that is equal for two paths to the same file, and different for a copy. Undefined if the file is
+ * missing.
+ */
 export function fileIdOf(file: string): string | undefined {
   const stats = statSync(file, { bigint: true, throwIfNoEntry: false });
   return stats === undefined ? undefined : `${stats.ino}-${stats.ctimeNs}`;
@@ -52,7 +56,7 @@ export function readSecret(path: string, remedy = 'Give the file that contains t
   throw new QuorateError('invalid-config', `${path} is empty`, { remedy });
 }
 
-/** @throws QuorateError `invalid-config` where there is no seed in the file now. */
+/** Reads an NKey seed. @throws QuorateError `invalid-config` if the file does not contain one */
 export function readSeed(path: string): string {
   const seed = readTextFile(path, { what: 'the credentials file' }).trim();
   if (publicKeyOf(seed) !== null) return seed;
@@ -69,7 +73,10 @@ export function readSigningSeed(path: string): string {
   throw new QuorateError('invalid-config', `there is no signing key in ${path}`, { remedy });
 }
 
-/** @throws QuorateError `invalid-config` where the file does not hold a JWT and a seed, each between its markers. */
+/**
+ * Reads a creds file. @throws QuorateError `invalid-config` unless it contains a JWT and a seed, each between its
+ * markers
+ */
 export function readCreds(path: string): string {
   const creds = parseCreds(readTextFile(path, { what: 'the credentials file' }));
   if (creds !== null) return formatCreds(creds);
@@ -79,7 +86,8 @@ export function readCreds(path: string): string {
 }
 
 /**
- * Returns a function that reads the files again. @throws QuorateError `invalid-config` where a file does not hold what it should.
+ * Reads and validates the TLS files, and returns a function that reads them again.
+ * @throws QuorateError `invalid-config` if a file does not contain the expected certificate or key
  */
 export function tlsMaterial(files: TlsFiles): () => TlsMaterial {
   return renewable<TlsMaterial>((last) => {
@@ -101,7 +109,10 @@ function check({ ca, cert, key }: TlsMaterial, { caFile = '', certFile = '', key
   if (key !== undefined && own !== undefined) refuseForeignKey(own, key, certFile, keyFile);
 }
 
-/** Windows also stores certificates in binary form under the same file endings, so explain how to convert them. */
+/**
+ * Reads a PEM file. Windows uses the same file extensions for binary (DER) certificates, so the error for such a file
+ * explains how to convert it.
+ */
 function readPem(path: string): string {
   try {
     return readTextFile(path);

@@ -45,12 +45,15 @@ export const speakerTag = (speaker: string): string => `quorate:${speaker}`;
 
 const holders = ['controller', 'router', 'admin', 'read-only'] as const;
 
-/** Whose creds these are; null unless Quorate has signed them. A file that cannot be read is reported by the connection. */
+/**
+ * Returns the role and name in a creds file that Quorate has signed, and null for any other file. An unreadable file
+ * also gives null, because connecting reports that error.
+ */
 export function holderOfCreds(
   file: string | undefined,
 ): { readonly speaker: (typeof holders)[number]; readonly name: string } | null {
   try {
-    // A pipe can be read only once.
+    // Read only regular files. A pipe can be read only once, and the connection still needs its contents.
     const claims = file !== undefined && statSync(file).isFile() ? userClaimsOf(readFileSync(file, 'utf8')) : null;
     const speaker = holders.find((each) => claims?.nats.tags?.includes(speakerTag(each)));
     return claims === null || speaker === undefined ? null : { speaker, name: claims.name };
@@ -59,7 +62,10 @@ export function holderOfCreds(
   }
 }
 
-/** Writes a new file and renames it, so that readers never see half of it, and only its owner can read it. */
+/**
+ * Writes a file that only its owner can read. It writes a temporary file and renames it, so that readers never see
+ * partial contents.
+ */
 export function writeSecretFile(path: string, text: string): void {
   const beside = `${path}.${process.pid}`;
   rmSync(beside, { force: true });

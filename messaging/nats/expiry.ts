@@ -14,7 +14,10 @@ export interface Expiry {
   readonly validFrom: number | null;
 }
 
-/** Reads the files as they are now, and returns the earliest expiry first. Never throws: connecting reports unusable files. */
+/**
+ * Reads the files, and returns their expiries, earliest first. Never throws, because connecting already reports
+ * unusable files.
+ */
 export function expiriesOf(files: { readonly credsFile?: string; readonly tls?: TlsFiles }): readonly Expiry[] {
   const read = (file: string | undefined, parse: (text: string, file: string) => Expiry[]): Expiry[] => {
     try {
@@ -32,7 +35,7 @@ export function expiriesOf(files: { readonly credsFile?: string; readonly tls?: 
 
 const claimsSchema = z.object({ exp: z.number().positive(), iat: z.number().optional() });
 
-/** Most JWTs have no expiry. */
+/** Returns the expiry of the JWT in a creds file. The list is usually empty, because most JWTs do not expire. */
 function jwtExpiry(text: string, file: string): Expiry[] {
   const payload = /eyJ[\w-]+\.([\w-]+)\.[\w-]+/.exec(text)?.[1] ?? '';
   const { data } = claimsSchema.safeParse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8')));

@@ -1,19 +1,21 @@
 /**
- * Classifies errors of the NATS client library. They are told apart by name, not by class, because an application may pass a
- * connection made by another version of the library.
+ * Classifies errors of the NATS client library. They are identified by name, not with `instanceof`, because an
+ * application may pass a connection that was made by another version of the library.
  */
 
 export type NatsFailure =
   | 'no-responders'
   | 'timeout'
   | 'too-large'
-  /** The server knows the client, but its permissions do not allow this. */
+  /** The client is authenticated, but its permissions do not allow the action. */
   | 'not-permitted'
   /** The server does not accept the credentials, or no longer does. */
   | 'unknown-credentials'
   | 'other';
 
-/** By class name; for version 2 of the `nats` client, by error code. */
+/**
+ * Maps the class name of an error to its failure. Errors of version 2 of the `nats` client are mapped by their code.
+ */
 const failures: Readonly<Record<string, NatsFailure>> = {
   NoResponders: 'no-responders',
   TimeoutError: 'timeout',
@@ -50,7 +52,10 @@ export function exceededLimitOf(error: unknown): NatsLimit | undefined {
   return /maximum payload violation/i.test(error.message) ? 'payload' : undefined;
 }
 
-/** The subject that the server did not let a connection publish or subscribe to; undefined for any other error. */
+/**
+ * For a permission violation, returns the denied operation (publish or subscribe) and its subject. Undefined for any
+ * other error.
+ */
 export function denialOf(error: Error): { readonly operation: string; readonly subject: string } | undefined {
   if (error.name !== 'PermissionViolationError' || !('operation' in error && 'subject' in error)) return undefined;
   return { operation: String(error.operation), subject: String(error.subject) };

@@ -1,11 +1,11 @@
 /**
- * Recovers the reason of a server that refuses a client and closes the socket at once, as it does at its limit of connections. The
- * client is then often still writing its login, and sees only a broken socket.
+ * Finds out why a server refused a client and closed the socket at once, as it does at its connection limit. The client
+ * is then often still writing its login, and sees only a broken socket instead of the server's error.
  */
 import { connect } from 'node:net';
 import { addressOf } from './server-order.js';
 
-/** A refusal follows the greeting immediately. */
+/** How long to wait for an error. A server that refuses sends it immediately after its greeting. */
 const listenMs = 200;
 const greetingBytesMax = 64 * 1024;
 

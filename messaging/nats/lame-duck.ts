@@ -1,6 +1,7 @@
 /**
- * Leaves a server that announces lame duck mode, which precedes its shutdown. The connection moves only once another server has
- * accepted a trial connection, because the old server keeps working for a while and accepts no connection again.
+ * Moves the connection away from a server that announces lame duck mode, which precedes its shutdown. It moves only
+ * after another server has accepted a trial connection, because the old server keeps serving existing connections for a
+ * while, but would not accept a new one.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
@@ -36,7 +37,7 @@ async function leave(
     await sleep(Math.random() * spreadMs, undefined, { signal, ref: false });
     for (const { listen } of connection.getServers()) {
       if (listen === connection.getServer() || !(await accepts(listen))) continue;
-      // Reconnecting drops whatever has not been sent yet.
+      // Flush first, because reconnecting drops any data that has not been sent yet.
       await connection.flush();
       if (!signal.aborted) await connection.reconnect();
       return;

@@ -1,7 +1,7 @@
 /**
- * The connection to NATS of release 0.1.0, for programs that were written against it. It is a connection of version 2 of the
- * client library, whose statuses, errors, services and JetStream differ from those of its successor. Quorate itself never uses it,
- * so that library is loaded only when a program calls `connectNats`.
+ * The NATS connection that release 0.1.0 exported, for programs that were written against that release. It uses version
+ * 2 of the client library, whose statuses, errors, services and JetStream differ from those of version 3. Quorate
+ * itself never uses this connection, so version 2 is loaded only when a program calls `connectNats`.
  */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
@@ -12,7 +12,7 @@ import { hostOf } from './security.js';
 export type { Msg, NatsConnection, Service, Subscription } from 'nats-2';
 export { NatsEvents, natsHeaders } from './legacy-v2-values/index.js';
 
-/** The library takes a server for dead after two pings without an answer. */
+/** The library considers a server dead after two unanswered pings. */
 const pingIntervalMs = 2_000;
 
 /**
@@ -22,9 +22,11 @@ const pingIntervalMs = 2_000;
 export async function connectNats(options: ConnectionOptions): Promise<NatsConnection> {
   const { connect } = await import('nats-2');
   const waits = options.waitForServer === true;
-  // Refused credentials must end the first attempt and no later one. Version 2 has no setting for that, so try them first.
+  // Refused credentials must fail the initial connection, but must not stop later reconnects. Version 2 has no setting
+  // for that, so test the credentials with a separate connection first.
   if (waits || options.waitMs !== undefined) await (await openConnection(options)).close();
-  // The successor's types also allow forms that are not used here, such as asynchronous authenticators.
+  // The cast is needed because the types of version 3 also allow forms that are not used here, such as asynchronous
+  // authenticators.
   const { tls, ...common } = toNatsOptions(options) as NatsOptions;
   return connect({
     ...common,
@@ -37,7 +39,10 @@ export async function connectNats(options: ConnectionOptions): Promise<NatsConne
   });
 }
 
-/** For an IP address, version 2 asks for a certificate of "localhost". Accept one of an address that was given, too. */
+/**
+ * When it connects to an IP address, version 2 checks the certificate against the name "localhost". This check also
+ * accepts a certificate for one of the configured addresses.
+ */
 function identityCheckFor(servers: readonly string[]) {
   const addresses = servers.map(hostOf).filter((host) => isIP(host) !== 0);
   return (host: string, certificate: PeerCertificate): Error | undefined =>

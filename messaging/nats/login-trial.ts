@@ -1,16 +1,22 @@
-/** Logs in to one NATS server to find out whether it accepts a key, and which server that was. */
+/** Logs in to one NATS server to find out whether it accepts a key, and to learn the server's name. */
 import { type ConnectionOptions, connect, toNatsOptions } from './connection.js';
 import { natsFailureOf } from './failure.js';
 import { isHangUp } from './hang-up.js';
 
 export interface Login {
-  /** `away`: the server could not be reached, or ended the attempt for another reason than the key. */
+  /** `away` means that the server could not be reached, or ended the attempt for a reason unrelated to the key. */
   readonly outcome: 'accepted' | 'refused' | 'away';
-  /** The server's own name; null if it is away. Behind a load balancer, each login may reach another server. */
+  /**
+   * The name that the server reports; null if the outcome is `away`. Behind a load balancer, each login may reach a
+   * different server.
+   */
   readonly name: string | null;
 }
 
-/** A server that refuses a login closes the socket, and its reason is sometimes lost. */
+/**
+ * Maximum number of attempts that end with a closed socket and no reason. A server closes the socket when it refuses a
+ * login, and its error is sometimes lost.
+ */
 const hangUpsMax = 12;
 
 /** @throws QuorateError `invalid-config` if a file of the options is unusable. */
@@ -24,7 +30,8 @@ export async function tryLogin(server: string, options: Omit<ConnectionOptions, 
     ignoreClusterUpdates: true,
     reconnectDelayHandler: () => 0,
     waitOnFirstConnect: ({ error }) => failures.push(error) > 0,
-    // The library reveals the greeting of a server that has refused it only here, before its next attempt.
+    // This callback, which runs before the next attempt, is the only place where the library exposes the greeting of a
+    // server that refused the login.
     reconnectToServer: (_pool, greeting) => {
       const failure = failures.at(-1);
       if (failure === undefined || (isHangUp(failure) && failures.length < hangUpsMax)) return null;

@@ -1,17 +1,20 @@
-/** Minimum requirements on NATS. A join checks them for the candidate, `quorate check nats` for the servers. */
+/**
+ * Minimum requirements on NATS. A join checks them for the joining controller, and `quorate check nats` checks them for
+ * the servers.
+ */
 
 /** Round trips slower than this delay every commit noticeably. */
 export const natsRoundTripWarnMs = 20;
-/** Round trips slower than an election timeout at the default settings. */
+/** A round trip slower than this takes longer than an election timeout at the default settings. */
 export const natsRoundTripFailMs = 150;
-/** An append carries up to 256 KiB of entries, and an envelope. */
+/** The smallest acceptable `max_payload`. An append message carries up to 256 KiB of entries, plus its envelope. */
 export const maxPayloadNeededBytes = 512 * 1024;
 /** A controller keeps this many connections open, and opens one more for a moment to test a server. */
 export const connectionsPerController = 3;
 /** NATS limits subscriptions per connection. The busiest connection of a leader has about 20, and more during some requests. */
 export const controllerSubscriptionsNeeded = 32;
 export const routerSubscriptionsNeeded = 8;
-/** Major and minor version of nats-server. */
+/** Oldest supported version of nats-server, as major and minor number. */
 export const natsServerVersionMin: readonly [number, number] = [2, 9];
 /** Before this version, rotating a controller's key can cut that controller off until its NATS server restarts. */
 export const natsServerVersionAdvised: readonly [number, number] = [2, 10];

@@ -1,7 +1,8 @@
 /**
- * NKeys, the key pairs (Ed25519) by which clients authenticate to NATS. The server knows only the public key. The NATS library
- * checks and creates their text, and Node does the arithmetic: the library's takes 10 to 20 ms for each step, so that one
- * enrolment would block the leader for half an election timeout.
+ * NKeys are the Ed25519 key pairs with which clients authenticate to NATS. The server knows only the public key. The
+ * NATS library validates and generates the encoded keys, but Node's `crypto` does the cryptography. The library's
+ * implementation takes 10 to 20 ms for each operation, so one enrolment would block the leader for half an election
+ * timeout.
  */
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
@@ -9,18 +10,20 @@ import { nkeys } from 'nats';
 export interface KeyPair {
   /** Begins with U. */
   readonly publicKey: string;
-  /** The secret half, begins with SU. Store it only in a file of mode 0600. */
+  /** The private key, which begins with SU. Store it only in a file of mode 0600. */
   readonly seed: string;
 }
 
-/** The keys of accounts begin with A, those of NATS operators with O. */
+/**
+ * Creates a key pair. Public keys of users begin with U, those of accounts with A, and those of NATS operators with O.
+ */
 export function createKeyPair(kind: 'user' | 'account' | 'operator' = 'user'): KeyPair {
   const pair = { user: nkeys.createUser, account: nkeys.createAccount, operator: nkeys.createOperator }[kind]();
   const seed = new TextDecoder().decode(pair.getSeed());
   return { publicKey: derivePublicKey(seed), seed };
 }
 
-/** Null if the text is not a seed. */
+/** Returns the public key for a seed, or null if the text is not a seed. */
 export function publicKeyOf(seed: string): string | null {
   try {
     return derivePublicKey(seed.trim());
@@ -61,10 +64,14 @@ export function isPublicUserKey(text: string): boolean {
   }
 }
 
-/** PKCS #8 for an Ed25519 key, up to its 32 bytes (RFC 8410, section 7). */
+/** The PKCS #8 header that precedes the 32 bytes of an Ed25519 private key (RFC 8410, section 7). */
 const pkcs8Header = Buffer.from('302e020100300506032b657004220420', 'hex');
 
-/** A seed is base32 of two bytes for its kind, the 32 bytes of the key, and a checksum. @throws Error if it is none. */
+/**
+ * Extracts the private key from a seed. A seed is the base32 encoding of two bytes for its kind, the 32 bytes of the
+ * key, and a checksum.
+ * @throws Error if the text is not a seed
+ */
 function privateKeyOf(seed: string): KeyObject {
   nkeys.fromSeed(Buffer.from(seed));
   const key = Buffer.concat([pkcs8Header, fromBase32(seed).subarray(2, 34)]);
@@ -92,7 +99,7 @@ function fromBase32(text: string): Buffer {
   return Buffer.from(regroup(digits, 5, 8));
 }
 
-/** Reads numbers of `from` bits as numbers of `to` bits; bits that are left over are dropped. */
+/** Regroups a sequence of `from`-bit numbers into `to`-bit numbers. Leftover bits are dropped. */
 function regroup(numbers: readonly number[], from: number, to: number): number[] {
   const result: number[] = [];
   let [held, bits] = [0, 0];

@@ -2,7 +2,10 @@
 import type { QuorateError } from '../errors.js';
 
 export interface ConnectionOptions {
-  /** `nats://host:port`, `tls://host:port` or `host:port`; or only WebSockets, `wss://host:port/path` and `ws://…`. */
+  /**
+   * Addresses as `nats://host:port`, `tls://host:port` or `host:port`. WebSocket addresses (`wss://host:port/path` or
+   * `ws://…`) are also accepted, but cannot be mixed with the others.
+   */
   readonly servers: readonly string[];
   /** Shown by the NATS server in its list of connections. */
   readonly name: string;
@@ -17,7 +20,7 @@ export interface ConnectionOptions {
   readonly nkeySeedFile?: string;
   /** File made by `nsc`, holding a JWT and a seed. */
   readonly credsFile?: string;
-  /** The text of such a file, for a key that is never stored. */
+  /** The contents of a creds file, for a key that is never written to disk. */
   readonly creds?: string;
   readonly tls?: {
     readonly caFile?: string;
@@ -34,22 +37,28 @@ export interface ConnectionOptions {
    * credentials are refused: the server may accept them again.
    */
   readonly waitForServer?: boolean;
-  /** Like `waitForServer`, but gives up the first connection after this time. */
+  /** Like `waitForServer`, but the initial connection fails after this time. */
   readonly waitMs?: number;
   /**
-   * Interval of the round trips that prove the connection. Without an answer within a second, the client reconnects. Default
-   * 1,000.
+   * Interval between the round trips that check the connection. If one gets no answer within a second, the client
+   * reconnects. Default: 1,000.
    */
   readonly provenEveryMs?: number;
-  /** A longer wait for these answers, up to 8 s, where the server may be busy. Asked whenever an answer is late. */
+  /**
+   * Returns a longer timeout for these round trips, up to 8 s, for a server that may be busy. It is called whenever an
+   * answer is late.
+   */
   readonly patienceMs?: () => number;
-  /** The connection does not hear its own messages. Then the server also says when nobody else does. */
+  /**
+   * If true, the connection does not receive its own messages. The server then reports "no responders" if no other
+   * connection is subscribed.
+   */
   readonly noEcho?: boolean;
   /** Prefix of the subjects on which answers arrive: see `Subjects.inbox`. Default: the shared inbox of NATS. */
   readonly inbox?: string;
   /**
-   * Called when the connection has been down for a second, or its first attempt takes that long: once for each server with the
-   * reason why it cannot be used, and again when that reason changes.
+   * Called when the connection has been down for a second, or the initial connection takes that long. It is called once
+   * for each server with the reason why that server cannot be used, and again whenever the reason changes.
    */
   readonly onConnectFailure?: (failure: QuorateError) => void;
 }

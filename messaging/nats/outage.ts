@@ -17,7 +17,7 @@ export interface OutageOptions {
   readonly report: (failure: QuorateError) => void;
 }
 
-/** Explains the wait for `connecting`, and each later outage until the connection is closed. */
+/** Reports the reasons while `connecting` is pending, and during each later outage, until the connection is closed. */
 export async function explainOutages(connecting: Promise<NatsConnection>, options: OutageOptions): Promise<void> {
   let endOutage = beginOutage(options);
   const connection = await connecting.catch(() => null);

@@ -1,6 +1,7 @@
 /**
- * NATS permissions: one rule for each subject of `subjects.ts`, so that a subject without a rule does not compile. `quorate auth`
- * writes them into the configuration of nats-server, and docs/protocol.md is made from them.
+ * NATS permissions. There is one rule for each subject in `subjects.ts`, and a subject without a rule is a compile
+ * error. `quorate auth` writes the rules into the configuration of nats-server, and docs/protocol.md is generated from
+ * them.
  */
 import { type ApiVerb, apiVerbs } from '../schemas/api.js';
 import {
@@ -18,7 +19,7 @@ export type Principal =
   | { readonly role: 'operator'; readonly name: string; readonly access: OperatorAccess }
   | { readonly role: Exclude<Role, 'operator'>; readonly name: string };
 
-/** `read-only`: every verb of the API that changes nothing. */
+/** Access level of an operator. `read-only` allows only the API verbs that change nothing. */
 export type OperatorAccess = (typeof operatorAccesses)[number];
 export const operatorAccesses = ['admin', 'read-only'] as const;
 
@@ -47,8 +48,9 @@ const anyone = '*';
 const verbsOfControllers: readonly ApiVerb[] = ['status.get', 'model.hash'];
 
 /**
- * The registrar is `quorate auth`. It records the tokens and revocations of routers in the model, because controllers check
- * routers there too. It takes a key from a controller in an operation, and can start no other workflow.
+ * API verbs that the registrar (`quorate auth`) may send. It records the tokens and revocations of routers in the
+ * model, because controllers also check routers against the model. It revokes or rotates a controller's key through an
+ * operation, and cannot start any other workflow.
  */
 const verbsOfRegistrar: readonly ApiVerb[] = [
   'model.get',
@@ -123,7 +125,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
     subscribe: {
       controller: (subjects) => [subjects.event('>')],
       router: (subjects) => [subjects.event('entityChange.>')],
-      // Every API client hears of a new leader, so that it can repeat its request at once.
+      // Every API client subscribes to leader changes, so that it can retry its requests at once.
       registrar: (subjects) => [subjects.event('cluster.leadership.gained')],
       ...watching((subjects) => subjects.event('>')),
     },
@@ -166,8 +168,8 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
   },
   inbox: {
     publish: {
-      // Controllers and the registrar may publish on all private inboxes. They check themselves that an answer goes to the asker:
-      // see `isOwnInbox`.
+      // Controllers and the registrar may publish on all private inboxes of their clients. Their own code checks that
+      // an answer goes only to the sender of the request (see `isOwnInbox`).
       controller: (subjects) =>
         (['controller', 'router', 'operator', 'registrar'] as const).map((role) => `${subjects.inbox(role, anyone)}.>`),
       registrar: (subjects) => [`${subjects.inbox('enrolment', anyone)}.>`],
@@ -178,17 +180,20 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
       'read-only': ownInbox('operator'),
     },
   },
-  // Controllers may publish there because they may on the inbox of every operator.
+  // No publish rule is needed, because this inbox matches the controllers' permission for all operator inboxes.
   serviceInbox: { publish: {}, subscribe: watching((subjects) => `${subjects.serviceInbox()}.>`) },
 };
 
-/** Subjects that are NATS's own: controllers answer `nats micro` and other tools of operators. */
+/** The subjects of the NATS service API, on which controllers answer `nats micro` and similar tools. */
 const service: Rule = {
   publish: { admin: () => ['$SRV.>'], 'read-only': () => ['$SRV.>'] },
   subscribe: { controller: () => ['$SRV.>'] },
 };
 
-/** Only in operator mode, where the controllers answer enrolments, and a router sends its next key in the same way. */
+/**
+ * Additional permissions in NATS operator mode. There, the controllers answer enrolments, and a router also sends its
+ * next key on the enrolment subject.
+ */
 const signing: Rule = {
   publish: {
     router: (subjects, name) => [subjects.enrolment(name)],
@@ -223,7 +228,7 @@ export function permissionsOf(cluster: string, principal: Principal, mode: KeyMo
  * cannot name a queue group, so the subject is allowed with any group.
  */
 export function templateOf(cluster: string, speaker: Speaker): Permissions {
-  // A valid name that no subject contains otherwise, whatever the cluster is called.
+  // A placeholder name that occurs nowhere else in a subject, so it must differ from the name of the cluster.
   const name = cluster === 'NAME' ? 'NAME2' : 'NAME';
   const isOperator = speaker === 'admin' || speaker === 'read-only';
   const { publish, subscribe } = permissionsOf(
@@ -239,7 +244,7 @@ export function templateOf(cluster: string, speaker: Speaker): Permissions {
   return { publish: publish.map(general), subscribe: subscribe.map(general) };
 }
 
-/** The permissions of the link of a leaf node: those of its routers and their tokens, and no others. */
+/** The permissions for the connection of a leaf node: exactly those of its routers and of their enrolment tokens. */
 export function linkPermissionsOf(cluster: string, routers: readonly string[]): Permissions {
   const all = routers.flatMap((name) => [
     permissionsOf(cluster, { role: 'router', name }, 'operator'),

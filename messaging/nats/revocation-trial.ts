@@ -1,6 +1,7 @@
 /**
- * Tests whether one NATS server enforces a revocation. The seed of a revoked key is often not at hand, so the same push revokes a
- * key that was made for the test. A refusal counts only if the same server accepts a second key of the same signer.
+ * Tests whether one NATS server enforces a revocation. The seed of the revoked key is often not available, so a
+ * throwaway key is revoked in the same push, and is used for the test. A refusal counts only if the same server accepts
+ * a second, valid key from the same signer.
  */
 import type { ConnectionOptions } from './connection.js';
 import { tryLogin } from './login-trial.js';
@@ -12,7 +13,7 @@ export interface TrialKeys {
 }
 
 export interface RevocationTrial {
-  /** `applied`: the server refuses the revoked key and accepts the other. `away`: no test was possible. */
+  /** `applied`: the server refuses the revoked key and accepts the valid one. `away`: no test was possible. */
   readonly state: 'applied' | 'outdated' | 'away';
   /** The name of the server that was tested; null unless it has accepted one of the keys. */
   readonly name: string | null;
@@ -20,7 +21,10 @@ export interface RevocationTrial {
 
 type Options = Pick<ConnectionOptions, 'name' | 'tls' | 'connectTimeoutMs'>;
 
-/** Behind a load balancer, it takes several logins to reach the same server again. */
+/**
+ * Maximum number of logins with the valid key. Behind a load balancer, it can take several to reach the same server
+ * again.
+ */
 const loginsMax = 16;
 
 export async function tryRevocation(server: string, keys: TrialKeys, options: Options): Promise<RevocationTrial> {

@@ -6,7 +6,10 @@ import type { ConnectionOptions } from './options.js';
 export type Lack = (typeof lacks)[number];
 export const lacks = ['authentication', 'tls'] as const;
 
-/** `reached`: all known addresses of the servers. Connections within one machine need no protection. */
+/**
+ * Returns the protections that a connection lacks. `reached` lists all known addresses of the servers. If all of them
+ * are loopback addresses, no protection is needed.
+ */
 export function lacksOf(reached: readonly string[], credentials: Omit<ConnectionOptions, 'servers' | 'name'>): Lack[] {
   if (reached.every(isLoopback)) return [];
   const { user, token, tokenFile, nkeySeedFile, credsFile, tls } = credentials;
@@ -20,15 +23,18 @@ export function lacksOf(reached: readonly string[], credentials: Omit<Connection
 /** Matches `USER:PASSWORD@` or `TOKEN@` in each address of a list, also if the secret has a comma, a slash or an @ in it. */
 export const userInfoPattern = /(?<=^|,|:\/\/)(?:(?!:\/\/)[^@])*@(?:[^,@]*@)*/g;
 
-/** Removes the credentials from addresses as a setting gives them: one text or a list. Any other value is returned as it is. */
+/**
+ * Removes the credentials from a setting that holds addresses, as a string or a list. Any other value is returned
+ * unchanged.
+ */
 export function withoutUserInfo(given: unknown): unknown {
   if (Array.isArray(given)) return given.map(withoutUserInfo);
   return typeof given === 'string' ? given.replaceAll(userInfoPattern, '') : given;
 }
 
 /**
- * The client library ignores the scheme `tls://` and would accept a server without TLS. One address with TLS therefore requires
- * it of all servers.
+ * Whether the address asks for TLS. The client library ignores the scheme `tls://`, and would accept a server without
+ * TLS. Quorate therefore requires TLS for all servers if one address asks for it.
  */
 export function asksForTls(server: string): boolean {
   return server.startsWith('tls://') || server.startsWith('wss://');
@@ -39,18 +45,21 @@ export function lackSentence(missing: readonly Lack[]): string {
   return missing.map((lack) => words[lack]).join(' and ');
 }
 
-/** A host, or the address of a server. */
+/** Whether a host, or the address of a server, is a loopback address. */
 export function isLoopback(server: string): boolean {
   const host = isAddress(server) ? server : hostOf(server);
   return host === 'localhost' || (isIPv4(host) ? host.startsWith('127.') : isAddress(host) && isLoopbackV6(host));
 }
 
-/** Node is slow when it first checks for an IPv6 address, so only check text that begins like an address. */
+/**
+ * Whether the host is an IP address. Node's first `isIPv6` call is slow, so it is made only for text that begins like
+ * an IPv6 address.
+ */
 function isAddress(host: string): boolean {
   return isIPv4(host) || (/^[\da-f]*:[\da-f]*:/i.test(host) && isIPv6(host));
 }
 
-/** IPv6 loopback has several spellings and may embed an IPv4 address. */
+/** Uses a `BlockList`, because IPv6 loopback has several spellings, and may embed an IPv4 address. */
 function isLoopbackV6(host: string): boolean {
   const loopback = new BlockList();
   loopback.addSubnet('127.0.0.0', 8, 'ipv4');

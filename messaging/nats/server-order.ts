@@ -1,12 +1,12 @@
 /**
- * Chooses the NATS server for connections that prefer one order: servers on this machine first, and back to them once they answer
- * again.
+ * Chooses the NATS server for connections with the option `inOrder`. Servers on this machine are preferred, and a later
+ * reconnect returns to them if they are available again.
  */
 import { networkInterfaces } from 'node:os';
 import type { ReconnectToServerHandler, Server } from 'nats';
 import { hostOf } from './security.js';
 
-/** Time before a server is tried again after its connection ended or failed; other servers come first meanwhile. */
+/** After a connection to a server has ended or failed, other servers are preferred for this long. */
 const restMs = 3_000;
 const defaultPort = 4222;
 
@@ -21,7 +21,8 @@ function ownAddresses(): ReadonlySet<string> {
   try {
     return new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
   } catch {
-    // A sandbox may forbid the netlink socket that lists them. The order is only a preference.
+    // A sandbox may forbid the netlink socket that lists the interfaces. That is harmless, because the order is only a
+    // preference.
     return new Set(['127.0.0.1', '::1']);
   }
 }
@@ -36,7 +37,10 @@ export function addressOf(server: string): string {
   return /:\d+$/.test(address) ? address : `${address}:${port}`;
 }
 
-/** The library calls this before each attempt to connect. Servers learned from other servers come after the configured ones. */
+/**
+ * Returns the handler that picks a server before each attempt to connect. Servers learned from other servers come after
+ * the configured ones.
+ */
 export function inOrder(
   servers: readonly string[],
   now: () => number = () => performance.now(),
@@ -46,7 +50,7 @@ export function inOrder(
   const endedAt = new Map<string, number>();
   let last: Server | undefined;
   return (pool) => {
-    // A new call means that the connection to the last choice has ended.
+    // The library calls this again only after the connection to the previously chosen server has ended or failed.
     if (last !== undefined) endedAt.set(last.listen, now());
     const endOf = ({ listen }: Server): number => endedAt.get(listen) ?? Number.NEGATIVE_INFINITY;
     const byPlace = [...pool].sort((one, other) => placeOf(one) - placeOf(other));

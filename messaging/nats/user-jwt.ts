@@ -8,9 +8,12 @@ import type { Speaker } from './permissions.js';
 export interface ScopedUser {
   readonly name: string;
   readonly publicKey: string;
-  /** Recorded as a tag, by which the command line recognises whose creds it has. It grants nothing. */
+  /**
+   * The user's role. It is stored as a tag, from which the command line recognises the role of a creds file. It grants
+   * no permissions.
+   */
   readonly speaker?: Speaker;
-  /** Milliseconds since 1970; absent: never. */
+  /** Milliseconds since 1970. If absent, the JWT never expires. */
   readonly expiresAt?: number;
 }
 
@@ -21,7 +24,11 @@ export interface Signer {
   readonly seed: string;
 }
 
-/** @throws RangeError if the name is not one token. NATS puts it into subjects unchecked: a user `*` would act as everyone. */
+/**
+ * Signs a user's JWT. The name is validated here, because NATS inserts it into subjects unchecked, so a user called `*`
+ * could act as anyone.
+ * @throws RangeError if the name is not a single subject token
+ */
 export function signScopedUser(
   { name, publicKey, speaker, expiresAt }: ScopedUser,
   { account, seed }: Signer,

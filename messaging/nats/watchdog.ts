@@ -1,24 +1,35 @@
 /**
- * Proves the connection by repeated round trips through the server, and reconnects when no answer comes. A hung server, a network
- * that drops packets and a blocked socket all look connected otherwise.
+ * Checks the connection with repeated round trips to the server, and reconnects if one gets no answer. Without this
+ * check, the connection would still look healthy with a hung server, a network that drops packets, or a blocked socket.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
 import { slottedDelay } from '../time-slots.js';
 
-/** Time without an answer after which the connection is replaced. */
+/** Minimum time without an answer after which the client reconnects. */
 const patienceMinMs = 1_000;
 const patienceMaxMs = 8_000;
-/** A slow network or a busy server is not a failure, so wait this many times the slowest recent answer. */
+/**
+ * The timeout is this many times the slowest recent round trip, because a slow network or a busy server is not a
+ * failure.
+ */
 const patienceFactor = 4;
-/** Share of the slowest answer that is carried over to the next round trip. */
+/** Factor by which the remembered slowest round trip decays after each round trip. */
 const remembered = 0.95;
-/** Waits consist of pauses of this length, so that time during which this process was suspended hardly counts. */
+/**
+ * Waiting time is counted in ticks of this length, so that time during which this process was suspended hardly counts.
+ */
 const turnMs = 100;
-/** If this many messages arrive in one pause, the answer is probably queued behind a flood, and the wait is extended. */
+/**
+ * If this many messages arrive in one tick, the answer is probably queued behind a flood of messages, so the wait is
+ * extended.
+ */
 const floodMessagesMin = 100;
 
-/** Runs until the connection is closed. `everyMs`: pause between two round trips. `wishedMs`: the caller's patience. */
+/**
+ * Runs until the connection is closed. `everyMs` is the pause between two round trips. `wishedMs` lets the caller ask
+ * for a longer timeout.
+ */
 export async function watchOver(
   connection: NatsConnection,
   everyMs: number,
@@ -34,7 +45,8 @@ export async function watchOver(
       await pause(slottedDelay(everyMs, Date.now()));
       continue;
     }
-    // Give the next connection twice the time: on a slow network, reconnecting again and again would do more harm than waiting.
+    // Double the timeout for the next connection, because on a slow network repeated reconnects do more harm than
+    // waiting.
     slowestMs = (patienceMs() * 2) / patienceFactor;
     // The library destroys the socket at once, with any unsent data.
     await connection.reconnect().catch(() => undefined);
@@ -64,5 +76,5 @@ function roundTrip(connection: NatsConnection, patienceMs: () => number): Promis
   });
 }
 
-/** The timer does not keep a finished program alive. */
+/** Sleeps without keeping the process alive. */
 const pause = (ms: number): Promise<void> => sleep(ms, undefined, { ref: false });

@@ -6,7 +6,10 @@ import { type NatsConnection, type ConnectionOptions as NatsOptions, wsconnect }
 import { QuorateError } from '../errors.js';
 import { addressOf } from './server-order.js';
 
-/** A server that hangs never confirms the close, and the library reconnects only after it. */
+/**
+ * Timeout for closing the socket. A hung server never confirms the close, and the library reconnects only after the
+ * socket has closed.
+ */
 const closeMaxMs = 250;
 
 export const isWebSocket = (server: string): boolean => /^wss?:\/\//.test(server);
@@ -20,7 +23,10 @@ export function usesWebSockets(servers: readonly string[]): boolean {
   });
 }
 
-/** The URL for `server`, which the library reports as HOST:PORT. `configured` are WebSockets. */
+/**
+ * Returns the WebSocket URL for `server`, which the library reports as HOST:PORT. `configured` lists the configured
+ * WebSocket URLs.
+ */
 export function webSocketUrlOf(server: string, configured: readonly string[]): string {
   if (isWebSocket(server)) return server;
   const scheme = configured.some((each) => each.startsWith('wss://')) ? 'wss' : 'ws';
@@ -28,14 +34,14 @@ export function webSocketUrlOf(server: string, configured: readonly string[]): s
 }
 
 export async function connectWebSocket({ tls, ...options }: NatsOptions): Promise<NatsConnection> {
-  // As over TCP, settings for TLS or one address with TLS demand it of every server.
+  // As with TCP, TLS settings or a single TLS address make TLS mandatory for every server.
   const plain = tls === undefined ? undefined : [options.servers ?? []].flat().find((each) => each.startsWith('ws://'));
   if (plain !== undefined)
     throw new QuorateError('invalid-config', `${plain} has no TLS, but other settings ask for it`, {
       remedy: 'Give wss:// addresses, or leave out the settings for TLS.',
     });
   const { WebSocket } = await import('ws');
-  // The library reports every failure as "connection closed", so the socket's own error takes its place.
+  // The library reports every failure as "connection closed", so keep the socket's own error and report that instead.
   let socketError: Error | undefined;
   const { waitOnFirstConnect: goesOn } = options;
   const connecting = wsconnect({
@@ -47,7 +53,7 @@ export async function connectWebSocket({ tls, ...options }: NatsOptions): Promis
       const socket = new WebSocket(url, settings);
       socketError = undefined;
       socket.on('error', (error) => {
-        // The library itself abandons a socket that does not open in time.
+        // Ignore the error that results when the library itself closes a socket that did not open in time.
         if (!error.message.includes('closed before the connection')) socketError = error;
       });
       return { socket: socket as unknown as globalThis.WebSocket };

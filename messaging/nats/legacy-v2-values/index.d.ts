@@ -1,2 +1,3 @@
-// Written by hand: the types are those of the library, so that programs compile as before, but the values do not load it.
+// This file is not generated. It gives the exports the types of `nats-2`, so that programs written for release 0.1.0
+// compile, while index.js provides the values without loading that library.
 export { Events as NatsEvents, headers as natsHeaders } from 'nats-2';
