@@ -1,4 +1,7 @@
-/** The commands that remedies name. The command line and the console spell them differently, so the reader supplies them. */
+/**
+ * The commands that appear in remedies. The command line and the console spell them differently, so the caller supplies
+ * them.
+ */
 import { shellOperands } from '../text/shell-word.js';
 export interface RemedyCommands {
   readonly join: (id: string) => string;
@@ -8,7 +11,7 @@ export interface RemedyCommands {
   readonly offlineRouters: string;
 }
 
-/** Ids of controllers need no quotes in a shell. */
+/** The commands as they are typed in a shell. */
 export const shellCommands: RemedyCommands = {
   join: (id) => `quorate members join ${shellOperands(id)}`,
   remove: (id) => `quorate members remove ${shellOperands(id)}`,

@@ -5,14 +5,17 @@ import { type Expiry, expiriesOf } from '../nats/expiry.js';
 export interface ExpiryWatchOptions {
   readonly files: Parameters<typeof expiriesOf>[0];
   readonly now: () => number;
-  /** Called with a sentence when a credential is about to expire or has expired, and with null when none is any more. */
+  /**
+   * Called with a warning when a credential is about to expire or has expired, and with null when the warning no longer
+   * applies.
+   */
   readonly changed: (warning: string | null) => void;
 }
 
 export const expiryLookEveryMs = 2_000;
 export const expiryRemedy = 'Replace the file with a renewed one. It is read at the next connect, without a restart.';
 
-/** The warning begins when a fifth of the validity is left, but not earlier than this. */
+/** The warning begins when a fifth of the validity period is left, but at most this long before the expiry. */
 const warnAheadMsMax = 14 * 24 * 3_600_000;
 const warnedShare = 1 / 5;
 
@@ -27,7 +30,7 @@ export class ExpiryWatch {
     this.#options = options;
   }
 
-  /** Call this every {@link expiryLookEveryMs}. Never rejects. */
+  /** Checks the credentials, and updates the warning. Call this every {@link expiryLookEveryMs}. Never rejects. */
   async look(): Promise<void> {
     if (!this.#isReading) await this.#readIfChanged();
     const now = this.#options.now();
@@ -43,7 +46,10 @@ export class ExpiryWatch {
     this.#options.changed(warning);
   }
 
-  /** Checks the files outside the main thread first, so that the main thread never reads from a hanging mount. */
+  /**
+   * Reads the files again if they have changed. The asynchronous `stat` comes first, so that the main thread never
+   * blocks on a hanging mount.
+   */
   async #readIfChanged(): Promise<void> {
     const { files } = this.#options;
     const { credsFile, tls } = files;

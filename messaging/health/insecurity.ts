@@ -3,7 +3,7 @@ import { type Lack, lackSentence, lacks } from '../nats/security.js';
 import type { ClusterFacts } from './members.js';
 import type { Reason } from './reasons.js';
 
-/** Null where every connection is protected or stays on one machine. */
+/** Returns the warning, or null if every controller's connection to NATS is secure or local. */
 export function insecurityOf({ nodes }: Pick<ClusterFacts, 'nodes'>): string | null {
   const open = [...nodes.values()].filter(({ status }) => status.insecure.length > 0);
   if (open.length === 0) return null;

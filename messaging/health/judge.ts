@@ -1,6 +1,7 @@
 /**
- * Judges the cluster's health: one sentence for the operator, and the reasons for it. The facts are statuses that controllers
- * published and the time at which this console heard them. Silence is never taken for health.
+ * Evaluates the cluster's health, and returns one sentence for the operator with the reasons behind it. The input is
+ * the statuses that controllers published, and the times at which this process received them. A missing status never
+ * counts as healthy.
  */
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
@@ -50,8 +51,8 @@ export interface Health {
   /** Number of voters that may still fail before writes stop; null while unknown. */
   readonly failuresSurvived: number | null;
   /**
-   * Voters that could keep the cluster going: heard by the leader, with free disk space, acknowledging entries. Empty without a
-   * leader.
+   * Voters that could keep the cluster available: they are in contact with the leader, have free disk space and
+   * acknowledge entries. Empty if there is no leader.
    */
   readonly ableVoters: readonly string[];
   /** Whether a write would be accepted and committed now; null while unknown. */
@@ -67,7 +68,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
   if (remembered.nodes.size === 0) return nobodyHeard(remembered);
   const facts = withoutSilent(remembered);
   if (facts.nodes.size === 0) return allSilent(remembered);
-  // The last status of a silent member is used only to tell how long it has been silent.
+  // The last status of a silent member is used only to calculate how long the member has been silent.
   const rows = membersOf(facts).map((row) => {
     const last = remembered.nodes.get(row.id);
     return last === undefined ? row : { ...row, ageMs: ageOf(remembered, last) };
@@ -204,10 +205,10 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
   return result('bad', `NO CLUSTER yet: ${who} heard, none is a member`, [reason, ...reasons], null, noWrites);
 }
 
-/** Pauses that an operator or the cluster has begun on purpose, and that end by themselves. */
+/** Error codes of deliberate write pauses, which end without any action by the operator. */
 const plannedRefusals: ReadonlySet<string> = new Set(['paused', 'transferring']);
 
-/** The verdict if the leader, or the standalone controller, itself reports that it takes no writes. */
+/** Returns the health if the leader or standalone controller reports that it refuses writes, and null otherwise. */
 function refusedWrites(
   { node, writesRefused }: NodeStatus,
   reasons: readonly Reason[],
@@ -368,7 +369,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   const stopped = stoppedWrites(leader, spare, inabilities);
   if (stopped !== null) {
     const { sentence, reason } = stopped;
-    // The leader may report the same as an alarm: list it once.
+    // The leader may already report the same problem as an alarm. Do not list it twice.
     const isSaid = reasons.some(({ code }) => code === reason.code);
     return result('bad', `NO WRITES: ${sentence}`, isSaid ? reasons : [reason, ...reasons], 0, {
       ableVoters,
@@ -399,7 +400,10 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
 }
 
-/** Combines the leader's view of the voter with the voter's own status. */
+/**
+ * Returns the reason why a voter does not count, or null if it counts. Uses both the leader's view of the voter and the
+ * voter's own status.
+ */
 function inabilityIn(facts: ClusterFacts, { record, raft }: Leader, voter: string): Inability | null {
   const heard = facts.nodes.get(voter);
   return inabilityOf({
@@ -409,7 +413,10 @@ function inabilityIn(facts: ClusterFacts, { record, raft }: Leader, voter: strin
   });
 }
 
-/** Whether writes fail although a majority hears the leader. The cluster is then down, and not merely degraded. */
+/**
+ * Describes why writes fail although the leader is in contact with a majority, in which case the cluster counts as
+ * down, not as degraded. Returns null if writes do not fail.
+ */
 function stoppedWrites(
   { record, raft }: Leader,
   spare: number,

@@ -1,2 +1,2 @@
-/** Severity of a finding. `bad` needs an operator now. */
+/** Severity of a finding. `bad` means that an operator must act now. */
 export type Level = 'ok' | 'info' | 'warn' | 'bad';

@@ -1,13 +1,15 @@
 /**
- * Thresholds for judging the cluster's health. Those for replication apply only to leaders of earlier versions: a leader now
- * derives them from the cluster's timing, and reports them as `stalledMsMax`.
+ * Thresholds for evaluating the cluster's health. The replication thresholds are fallbacks for leaders of older
+ * versions. Newer leaders derive them from the cluster's timing, and report them as `stalledMsMax`.
  */
 
 /** A status older than this is shown with its age. */
 export const staleAfterMs = 2_000;
-/** A controller that was not heard for this long is called silent: three of its statuses are missing. */
+/**
+ * A controller counts as silent if no status has arrived for this long, which means that three statuses were missed.
+ */
 export const silentAfterMs = 3_500;
-/** A controller outside the cluster that was not heard for this long is no longer shown. */
+/** A controller that is not a member is no longer shown after it has been silent for this long. */
 export const goneAfterMs = 30_000;
 /** How long after its start the console waits before it reports that no controller answers. */
 export const listenMs = 1_500;

@@ -1,17 +1,17 @@
 /**
- * All controllers as one list: members of the committed configuration, controllers that announced themselves, and removed ones.
- * All values come from what controllers published; unknown values are null, never a guess.
+ * Builds one list of all controllers: members of the committed configuration, other controllers that publish a status,
+ * and removed members. All values come from published statuses. Unknown values are null, and are never guessed.
  */
 
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
 import { byText } from '../text/words.js';
 import { goneAfterMs, silentAfterMs, staleAfterMs } from './limits.js';
 
-/** The last status of a controller, and when this process heard it, by its own clock. */
+/** The last status of a controller, and the local time at which this process received it. */
 export interface HeardStatus {
   readonly status: NodeStatus;
   readonly heardAt: number;
-  /** When the controller was first heard in its present role and term. */
+  /** The controller's current role and term, and the time of the first status that showed them. */
   readonly roleSince: {
     readonly role: NonNullable<NodeStatus['raft']>['role'] | null;
     readonly term: number;
@@ -60,13 +60,13 @@ export interface MemberRow {
   readonly id: string;
   readonly name: string;
   readonly membership: Membership;
-  /** Null: this console has never heard the controller. */
+  /** Null if this process has never received a status from the controller. */
   readonly record: HeardStatus | null;
   readonly raft: RaftView | null;
   /** The leader's replication state for this member; null for the leader itself and while there is no leader. */
   readonly progress: ProgressView | null;
   readonly leads: boolean;
-  /** The member's last status claims leadership in a past term: another controller leads now. */
+  /** True if the member's last status claims leadership in an earlier term than that of the current leader. */
   readonly led: boolean;
   /** Milliseconds since its last status. */
   readonly ageMs: number | null;
@@ -82,8 +82,8 @@ export function isFresh(facts: { readonly now: number }, record: HeardStatus): b
 }
 
 /**
- * Removes the silent controllers from the facts. A process that has just started does not know them, and a process that has
- * listened for days must reach the same verdict.
+ * Removes the silent controllers from the facts. A process that has just started knows nothing about them, and a
+ * process that has run for days must evaluate the health in the same way.
  */
 export function withoutSilent(facts: ClusterFacts): ClusterFacts {
   return { ...facts, nodes: new Map([...facts.nodes].filter(([, record]) => ageOf(facts, record) <= silentAfterMs)) };
@@ -92,8 +92,9 @@ export function withoutSilent(facts: ClusterFacts): ClusterFacts {
 type Directory = Pick<NodeStatus, 'clusterId' | 'generation' | 'state'>;
 
 /**
- * For two controllers with the same id: whether the first runs on a directory that was removed before the second joined. The
- * state takes precedence over the generation, because a recovery or a restore can reset generations to an earlier count.
+ * For two controllers with the same id, whether `one` runs on a data directory that was removed from the cluster before
+ * `other` joined. The state `removed` takes precedence over the generation, because a recovery or a restore can reset
+ * generations to an earlier value.
  */
 export function isOfEarlierDirectory(one: Directory, other: Directory): boolean {
   const [generation, otherGeneration] = [one.generation ?? 0, other.generation ?? 0];
@@ -103,8 +104,8 @@ export function isOfEarlierDirectory(one: Directory, other: Directory): boolean 
 }
 
 /**
- * Whether a status is older than the stored one, and must be ignored. Once the stored status is stale, any status is accepted,
- * because the controller may have restarted on an empty directory, with a lower incarnation.
+ * Whether a status is older than the stored one, and must be ignored. Once the controller counts as silent, any status
+ * is accepted, because it may have restarted on an empty directory, with a lower incarnation.
  */
 export function isOvertaken(status: NodeStatus, held: HeardStatus, now: number): boolean {
   if (ageOf({ now }, held) > silentAfterMs) return false;
@@ -132,8 +133,8 @@ export function claimants(facts: ClusterFacts): readonly Leader[] {
 }
 
 /**
- * The leader with the highest term, provided that its status is not older than `ageMsMax`, and that no member is in a later
- * term.
+ * The leader with the highest term, provided that its status is not older than `ageMsMax`, and that no member has since
+ * reported a leader in a later term.
  */
 export function leaderOf(facts: ClusterFacts, ageMsMax: number = silentAfterMs): Leader | null {
   const first = claimants(facts).find(({ record }) => ageOf(facts, record) <= ageMsMax);
@@ -149,16 +150,15 @@ export function leaderOf(facts: ClusterFacts, ageMsMax: number = silentAfterMs):
 }
 
 /**
- * The current leader or, while the console is disconnected, the last leader that it heard. The console still shows that
- * leader's data.
+ * The current leader or, while the console is disconnected, the last known leader, whose data the console still shows.
  */
 export function lastLeaderOf(facts: ClusterFacts): Leader | null {
   return leaderOf(facts, facts.connection.up ? silentAfterMs : Number.POSITIVE_INFINITY);
 }
 
 /**
- * Number of entries that a follower is behind. Null while a new leader has not reached the follower yet: its position 0 is then a
- * placeholder.
+ * Number of entries by which a follower is behind. Null if a new leader has not reached the follower yet, because its
+ * match index of 0 is then only a placeholder.
  */
 export function lagOf(progress: ProgressView | null): number | null {
   if (progress === null) return null;
@@ -193,7 +193,10 @@ export function membershipIn(configuration: ConfigurationView | null, id: string
   return learners.includes(id) || learnersNext.includes(id) ? 'learner' : 'none';
 }
 
-/** Every controller in the configuration or heard by this console: members first, by id. */
+/**
+ * Lists every controller that is in the configuration or has sent a status. Members come first, and each group is
+ * sorted by id.
+ */
 export function membersOf(facts: ClusterFacts): readonly MemberRow[] {
   const configuration = configurationOf(facts)?.configuration ?? null;
   const leader = leaderOf(facts);
@@ -230,8 +233,8 @@ function isGone({ ageMs }: MemberRow): boolean {
 }
 
 /**
- * Controllers that may hold a copy of the model, and therefore backups of it. Controllers that were never heard are omitted,
- * because nothing is known about their files.
+ * Controllers that may have a copy of the model, and therefore backups of it. Controllers that never sent a status are
+ * omitted, because nothing is known about their files.
  */
 export function keepersOf(facts: ClusterFacts): readonly MemberRow[] {
   return membersOf(facts).filter((row) => row.record !== null && row.record.status.state !== 'blank');

@@ -1,4 +1,7 @@
-/** The values in a status that the console draws as charts. Each controller keeps its own values for `readingSecondsMax`. */
+/**
+ * Extracts the values that the console draws as charts from a status. Each controller keeps its own values for
+ * `readingSecondsMax`.
+ */
 import type { NodeStatus } from '../schemas/status.js';
 import { lagOf } from './members.js';
 
@@ -19,7 +22,9 @@ export const readingNames = [
 ] as const;
 export type ReadingName = (typeof readingNames)[number];
 
-/** Null where the status does not report the value. Counters are given as they are; the reader calculates rates. */
+/**
+ * A value is null if the status does not report it. Counters are raw totals, from which the caller calculates rates.
+ */
 export type Readings = Readonly<Record<ReadingName, number | null>>;
 
 export function readingsOf(status: NodeStatus): Readings {
@@ -38,7 +43,9 @@ export function readingsOf(status: NodeStatus): Readings {
   };
 }
 
-/** Only a leader knows the lag of the others. */
+/**
+ * The largest lag among the followers. Null unless the status is that of a leader, because only the leader knows it.
+ */
 function replicationLag({ raft, node }: NodeStatus): number | null {
   if (raft === null || raft.role !== 'leader') return null;
   const lags = raft.progress.filter((each) => each.id !== node).flatMap((each) => lagOf(each) ?? []);

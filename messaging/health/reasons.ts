@@ -30,7 +30,7 @@ const flagOf: Readonly<Record<string, string>> = {
   restore: '--restore-from',
 };
 
-/** Reports controllers that claim to lead beside the leader: at most one of the claims is true. */
+/** Reports other controllers that also claim to be the leader. */
 export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readonly Reason[] {
   if (leader === null) return [];
   const { record, raft } = leader;
@@ -38,7 +38,8 @@ export function rivalReasons(facts: ClusterFacts, leader: Leader | null): readon
   for (const rival of claimants(facts)) {
     const id = rival.record.status.node;
     if (id === record.status.node || !isFresh(facts, rival.record)) continue;
-    // Another cluster of the same name has terms of its own; its members raise an alarm.
+    // Terms of another cluster with the same name are not comparable. The members of that cluster raise their own
+    // alarm.
     if (rival.record.status.clusterId !== record.status.clusterId) continue;
     if (rival.raft.term === raft.term) {
       reasons.push({
@@ -69,7 +70,8 @@ export function memberReasons(
   leader: Leader | null,
   commands: RemedyCommands,
 ): readonly Reason[] {
-  // A replacement keeps the number of voters, so it is better than a removal whenever a blank controller is waiting.
+  // If a blank controller is waiting, advise a replacement instead of a removal, because that keeps the number of
+  // voters.
   const blank = rows.find(mayJoin)?.id;
   const replacing = (id: string): string | null => (blank === undefined ? null : commands.replace(id, blank));
   return rows.flatMap((row) =>
@@ -156,7 +158,10 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
   }
 }
 
-/** The controller's own alarm has the remedy. Advice to reset or restart it would destroy the model that it still holds. */
+/**
+ * Whether the controller has lost its data directory. Its own alarm then gives the remedy. The usual advice to reset or
+ * restart it must not be shown, because that would destroy the model that it still holds.
+ */
 const hasLostFiles = ({ record }: MemberRow): boolean =>
   record?.status.alarms.some(({ code }) => code === 'data-dir-lost') === true;
 
@@ -199,7 +204,7 @@ function insiderReasons(
   return found.filter((reason) => reason !== null);
 }
 
-/** Whether the member can be reached, as seen by this console and by the leader. */
+/** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
 function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: string): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
@@ -268,7 +273,10 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
   return about(row, 'contact-slow', 'warn', sentence, 'Check its load, its disk and the network between them.');
 }
 
-/** A console that started after the member fell silent takes the duration from the leader. */
+/**
+ * Describes how long the member has been silent. If this process never received its status, the duration comes from the
+ * leader.
+ */
 function silenceOf({ ageMs, progress }: MemberRow): string {
   if (ageMs !== null) return `has been silent for ${formatDuration(ageMs)}`;
   return progress === null || progress.lastContactMs === null || progress.active
@@ -283,7 +291,7 @@ function catchUpReason(row: MemberRow): Reason | null {
     return about(
       row,
       'takes-snapshot',
-      // A new learner usually begins with a snapshot, so this is no warning.
+      // A new learner usually begins with a snapshot, so that is not worth a warning.
       row.membership === 'learner' ? 'info' : 'warn',
       "is behind the leader's log and is receiving a snapshot.",
       'Wait until it has caught up. If it installs one snapshot after another, its link or disk is slower than the writes.',
@@ -353,7 +361,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
   return [...reasons, ...versionReasons(rows)];
 }
 
-/** Offline routers do not harm the cluster, but they affect their users. */
+/** Reports offline routers. The level is only `info`, because they affect their users but do not harm the cluster. */
 export function routerReasons(leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
   const { online, known } = leader?.record.status.routers ?? { online: 0, known: 0 };
   const away = known - online;

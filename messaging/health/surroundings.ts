@@ -1,5 +1,6 @@
 /**
- * Findings about the surroundings that no single controller can judge alone: clocks that differ, and the number of NATS servers.
+ * Findings about the cluster's environment that need the statuses of several controllers: clock skew, and too few NATS
+ * servers.
  */
 import { formatDuration } from '../text/words.js';
 import { clockOffsetMsMax } from './limits.js';
@@ -12,8 +13,9 @@ export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
 }
 
 /**
- * Compares the clocks of the controllers by the timestamps in their statuses. The age of a status by this console's clock is
- * the offset between the two clocks, plus a few milliseconds for delivery. The median clock is assumed to be correct.
+ * Reports controllers whose clocks differ from the others. The difference between the timestamp of a status and the
+ * local time of its arrival is the offset of that controller's clock, apart from a few milliseconds for delivery. The
+ * median clock is assumed to be correct.
  */
 function clockReasons(facts: ClusterFacts): readonly Reason[] {
   const aheads = [...facts.nodes.values()]
@@ -35,7 +37,10 @@ function clockReasons(facts: ClusterFacts): readonly Reason[] {
   });
 }
 
-/** Controllers reach each other only through NATS, so a single NATS server is a single point of failure. */
+/**
+ * Reports that there are too few NATS servers. Controllers reach each other only through NATS, so NATS must survive as
+ * many failures as the voters do.
+ */
 function natsReasons(facts: ClusterFacts): readonly Reason[] {
   const statuses = [...facts.nodes.values()].map(({ status }) => status);
   const known = statuses.flatMap(({ nats }) => nats ?? []);

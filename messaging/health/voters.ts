@@ -1,14 +1,19 @@
 /**
- * Tells which voters could keep the cluster going if another one failed now. A heartbeat only proves that a process lives; a
- * voter counts here if it stores entries and acknowledges them.
+ * Determines which voters could keep the cluster available if another voter failed now. A heartbeat only proves that a
+ * process is running, so a voter counts only if it also stores and acknowledges entries.
  */
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
 import { inOrder } from '../text/words.js';
 import { acknowledgedMsMax } from './limits.js';
 
 /**
- * Why a voter does not count: it is not heard, it has not answered a new leader yet, its disk is full, it needs a snapshot
- * first, it does not acknowledge entries, or it has lost entries and is receiving them again.
+ * The reason why a voter does not count.
+ * - `away`: it is unreachable or damaged.
+ * - `unheard`: it has not answered a new leader yet.
+ * - `full`: its disk is full.
+ * - `behind`: it needs a snapshot first.
+ * - `unanswered`: it does not acknowledge entries.
+ * - `recovering`: it has lost entries, and is receiving them again.
  */
 export type Inability = 'away' | 'unheard' | 'full' | 'behind' | 'unanswered' | 'recovering';
 
@@ -41,7 +46,7 @@ export function awaitedMembers(configuration: ConfigurationView, heard: readonly
 export function inabilityOf({ progress, status, leads }: Evidence): Inability | null {
   if (!leads && progress?.active !== true) return 'away';
   if (status?.state === 'damaged') return 'away';
-  // Leaders of earlier versions do not report this; use the member's own alarm instead.
+  // Leaders of older versions do not report `full`, so fall back to the member's own alarm.
   if (progress?.full ?? isFullBy(status)) return 'full';
   if (leads) return null;
   if (isRecovering(status)) return 'recovering';
@@ -50,27 +55,29 @@ export function inabilityOf({ progress, status, leads }: Evidence): Inability | 
   return isStalled(progress) ? 'unanswered' : null;
 }
 
-/** Whether the member has acknowledged nothing for longer than the cluster's timing and disks explain. */
+/** Whether the member has acknowledged nothing for longer than is normal for this cluster's timing and disks. */
 export const isStalled = (progress: ProgressView | null | undefined): boolean =>
   (progress?.stalledMs ?? 0) > (progress?.stalledMsMax ?? acknowledgedMsMax);
 
 /**
- * For a second after its election, a leader assumes that all members are alive. A member counts only when it has actually
- * answered.
+ * Whether the member has not answered the new leader yet. For a second after its election, a leader marks all members
+ * as active, so `active` alone does not prove contact.
  */
 export const isUnheard = (progress: ProgressView | null | undefined): boolean =>
   progress?.active === true && progress.lastContactMs === null;
 
 export const majority = (count: number): number => Math.floor(count / 2) + 1;
 
-/** The majorities that a commit needs: one, or two while membership is changing. */
+/** The sets of voters in which a commit needs a majority: one set, or two during a joint configuration. */
 export function majoritiesOf(configuration: ConfigurationView): readonly (readonly string[])[] {
   return configuration.votersOutgoing.length === 0
     ? [configuration.voters]
     : [configuration.voters, configuration.votersOutgoing];
 }
 
-/** How many of these voters may fail before commits stop. Negative: commits have stopped. */
+/**
+ * How many of the voters that satisfy `isAble` may fail before commits stop. Negative if commits have already stopped.
+ */
 export function spareVoters(configuration: ConfigurationView, isAble: (id: string) => boolean): number {
   return Math.min(...majoritiesOf(configuration).map((ids) => ids.filter(isAble).length - majority(ids.length)));
 }
@@ -84,7 +91,10 @@ const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolea
   recovering: (names, areMany) => `${names} ${areMany ? 'are' : 'is'} receiving lost entries again`,
 };
 
-/** For example, `the disks of n2 and n3 are full; n4 is away`. Empty if all voters are able. */
+/**
+ * Describes why voters do not count, for example `the disks of n2 and n3 are full; n4 is unreachable`. Empty if all
+ * voters count.
+ */
 export function inabilitiesInWords(inabilities: ReadonlyMap<string, Inability | null>): string {
   const sentences = (Object.keys(inabilityWords) as Inability[]).flatMap((inability) => {
     const names = [...inabilities].flatMap(([voter, found]) => (found === inability ? [voter] : []));

@@ -1,24 +1,26 @@
 /**
- * Groups events into incidents. An incident consists of troubles that began close together, and lasts until all of them have
- * ended. Pure, so that the console, the command line and the support bundle report the same incidents.
+ * Groups events into incidents. Pure, so that the console, the command line and the support bundle report the same
+ * incidents.
  *
- * Each event opens or closes *troubles*, such as a missing leader, an unreachable member, an alarm or a failed operation. A new
- * trouble joins an incident in which something happened shortly before. If there is none, it begins a new incident.
+ * Each event opens or closes *troubles*. A trouble is a single problem, such as a missing leader, an unreachable
+ * member, an alarm or a failed operation. An incident consists of troubles that are close together in time, and lasts
+ * until all of them have ended. A new trouble joins an incident that had activity shortly before, or else begins a new
+ * incident.
  */
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../schemas/events.js';
 import { formatDuration, listed } from '../text/words.js';
 import { eventKeyOf } from './kinds.js';
 
 export interface Incident {
-  /** Does not depend on how much of the history is read, as long as that includes the beginning of the incident. */
+  /** A stable id. It is the same for any range of the history that includes the beginning of the incident. */
   readonly id: string;
-  /** `leader lost`, `ctrl2 away`, … */
+  /** For example, `leader lost` or `ctrl2 away`. */
   readonly title: string;
   /** The chain of causes, in words. */
   readonly cause: string;
   /** Milliseconds since 1970. */
   readonly startedAt: number;
-  /** Null while it lasts. */
+  /** Null while the incident is ongoing. */
   readonly endedAt: number | null;
   /** How long writes waited for a new leader; null if no leader has measured a wait. */
   readonly writesWaitedMs: number | null;
@@ -40,19 +42,19 @@ interface Trouble {
   endedAt: number | null;
   /** The clauses of the description, each with its time. Subjects with the same predicate are combined into one clause. */
   readonly told: (readonly [subject: string, words: string, at: number])[];
-  /** For a missing leader: the members that reported it. */
+  /** For a missing leader, the members that reported having no leader. */
   readonly witnesses?: Set<string>;
 }
 
 interface Group {
   readonly troubles: Trouble[];
   readonly events: Set<QuorateEvent>;
-  /** When its troubles began and ended. */
+  /** The times at which the group's troubles began and ended. */
   readonly moments: number[];
   writesWaitedMs: number | null;
 }
 
-/** `events` in any order; the incidents come newest first. */
+/** Groups the events, which may be in any order. Returns the newest incident first. */
 export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[] {
   const groups = new Groups();
   const timed = events.map((event) => ({ event, at: Date.parse(event.timestamp) }));
@@ -68,7 +70,7 @@ export function incidentsOf(events: readonly QuorateEvent[]): readonly Incident[
 
 class Groups {
   readonly all: Group[] = [];
-  /** Times of orderly stops, which explain a controller's absence. */
+  /** For each controller, the time of its last clean shutdown, which explains why it is unreachable. */
   readonly stoppedAt = new Map<string, number>();
 
   open(event: QuorateEvent, at: number, given: Omit<Trouble, 'endedAt'>): Trouble {
@@ -148,8 +150,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     case 'peer.connected':
       for (const id of ids) groups.close(event, at, away(id), [id, 'came back', at]);
-      // Only a leader publishes this event, so the cluster has a leader. The member that reported none may have restarted, and
-      // would then never report the end.
+      // Only a leader publishes this event, so end any `no leader` trouble. The member that opened it may have
+      // restarted, and would then never report its end.
       groups.close(event, at, noLeader);
       return;
     case 'member.removed':
@@ -160,7 +162,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       }
       return;
     case 'quorum.regained':
-      // A leader that only paused, or that just one member could not hear, continues without an election.
+      // No `leadership.gained` follows if the leader only paused, or if just one member lost contact with it.
       groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again', at]);
       return;
     case 'members.changed':
@@ -176,7 +178,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return readResumed(groups, event, at);
     case 'leadership.gained': {
       const leader = event.leaderId ?? event.event_src_id;
-      // A leader reports the return of every member except itself.
+      // A leader publishes `peer.connected` for every member except itself, so its own absence ends here.
       groups.close(event, at, away(leader), [leader, 'came back', at]);
       groups.close(event, at, noLeader, [leader, 'was elected', at]);
       return;
@@ -188,8 +190,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
 }
 
 /**
- * If a leader reports a member as unreachable, that member hears no leader because it is cut off. The cluster itself still has
- * a leader.
+ * Handles a member's report that it has no leader. If a leader has reported that member as unreachable, the member is
+ * merely cut off, and the cluster still has a leader.
  */
 function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   const { event_src_id: id, eventType } = event;
@@ -205,7 +207,10 @@ function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   groups.open(event, at, trouble).witnesses?.add(id);
 }
 
-/** Handles the same case as `readLeaderless`, if the member's report arrived before the leader's. */
+/**
+ * Withdraws a member's report that it has no leader, after a leader has reported that member as unreachable. This is
+ * the case of `readLeaderless` with the two events in the opposite order.
+ */
 function dismissWitness(groups: Groups, id: string): void {
   const held = groups.find(noLeader);
   const witnesses = held?.trouble.witnesses;
@@ -214,7 +219,10 @@ function dismissWitness(groups: Groups, id: string): void {
   groups.find(away(id))?.trouble.told.push(...held.trouble.told);
 }
 
-/** The start of a controller proves that it was down, even if there was no leader to report that. */
+/**
+ * Handles the start of a controller. The start proves that the controller was down, even if there was no leader to
+ * report that.
+ */
 function readStart(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   if (groups.find(away(id)) === undefined && event.downMs !== undefined)
     openAway(groups, event, at, id, at - event.downMs);
@@ -222,7 +230,7 @@ function readStart(groups: Groups, event: ClusterEvent, at: number, id: string):
   endAlarms(groups, event, at, id);
 }
 
-/** Alarms end with the process that raised them, or with its membership. */
+/** Ends all alarms of a controller, because it has restarted or was removed. */
 function endAlarms(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   for (const key of groups.keys()) if (key.startsWith(alarmOf(id, ''))) groups.close(event, at, key);
 }
@@ -231,7 +239,7 @@ function openAway(groups: Groups, event: ClusterEvent, at: number, id: string, s
   const stoppedAt = groups.stoppedAt.get(id);
   const wasStopped = stoppedAt !== undefined && since - stoppedAt <= togetherMs;
   const startedAt = wasStopped ? Math.min(stoppedAt, since) : since;
-  // A leader reports a member only after a second of silence.
+  // A leader reports a member as disconnected only after a second of silence, so the silence began that much earlier.
   const silentSince = event.eventType === 'peer.disconnected' && !wasStopped ? since - noticedAfterMs : startedAt;
   groups.open(event, at, {
     key: away(id),
@@ -270,7 +278,7 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   group.writesWaitedMs = (group.writesWaitedMs ?? 0) + waitedMs;
 }
 
-/** The trouble that this leader's election has just ended. */
+/** Finds the `no leader` trouble that is still open, or that an election has just ended. */
 function recentElection(groups: Groups, at: number): Trouble | undefined {
   return groups.all
     .flatMap(({ troubles }) => troubles)
@@ -293,7 +301,10 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
   });
 }
 
-/** Release 0.1.0 publishes no `operation`. Its messages begin with the state, and can no longer change. */
+/**
+ * Whether the event reports a failed operation. Events of release 0.1.0 have no `operation` field, but their message
+ * begins with the state. That wording is safe to match, because the release cannot change.
+ */
 function hasFailed({ operation, message = '' }: ClusterEvent): boolean {
   return operation === undefined ? message.startsWith('failed:') : operation.state === 'failed';
 }
@@ -312,7 +323,7 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
 
 function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   const [first] = events;
-  // An ongoing incident is named after a trouble that is still there.
+  // An ongoing incident is named after a trouble that has not ended.
   const ongoing = troubles.filter(({ endedAt }) => endedAt === null);
   const named = ongoing.length > 0 ? ongoing : troubles;
   const heaviest = named.reduce((a, b) => (b.weight > a.weight ? b : a));
@@ -364,8 +375,8 @@ const threatsToWrites: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Completes the sentence "writes …". Only a newly elected leader measures a wait, so a missing value does not prove that writes
- * continued.
+ * Describes the incident's effect on writes, as the end of the sentence "writes …". Only a newly elected leader
+ * measures a wait, so a missing value does not prove that writes continued.
  */
 export function writesDuring({ writesWaitedMs, events }: Incident): string {
   if (writesWaitedMs !== null) return `waited ${inSeconds(writesWaitedMs)}`;
@@ -382,7 +393,9 @@ export function writesDuring({ writesWaitedMs, events }: Incident): string {
   return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'went on';
 }
 
-/** A wait of this length exceeds a normal leader change, which clients hide by retrying. */
+/**
+ * Writes that wait this long count as an outage. A normal leader change is shorter, and clients hide it by retrying.
+ */
 const outageMs = 2_000;
 
 /** Whether the whole cluster accepted no writes for longer than an election takes. Such an incident is an error, not a warning. */

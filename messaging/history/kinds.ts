@@ -35,10 +35,10 @@ export function historyKindOf(event: Pick<QuorateEvent, 'namespace'> & { readonl
 }
 
 /**
- * Two events with the same key are the same event, received twice. A change of the model is identified by its position, because
- * a new leader repeats changes that the old one may not have published. An alert of a router is identified by its id, because
- * the router repeats it. For all other events, the key also includes the time, because a controller that has lost its data
- * directory reuses event ids.
+ * Returns a key for detecting events that were received twice. A change of the model is identified by its position,
+ * because a new leader republishes changes that the old leader may not have published. An alert of a router is
+ * identified by its id, because the router may send it again. For all other events, the key also includes the time,
+ * because a controller that has lost its data directory reuses event ids.
  */
 export function eventKeyOf(event: QuorateEvent): string {
   switch (event.namespace) {

@@ -14,8 +14,8 @@ type Before = NonNullable<ApiParams<'history.list'>['before']>;
 const listenMs = 500;
 
 /**
- * Newest first. `limit` is the number of events in a page.
- * @throws QuorateError `unknown-verb` if all controllers are of a release that keeps no history
+ * Yields pages of past events, newest first. `query.limit` is the number of events in a page.
+ * @throws QuorateError `unknown-verb` if all controllers run a release that keeps no history
  */
 export async function* historyPages(client: ApiClient, query: HistoryQuery): AsyncGenerator<HistoryPage, void> {
   const seen = new Set<string>();
@@ -63,7 +63,7 @@ function afterPage(events: readonly QuorateEvent[], before: Before | undefined):
   };
 }
 
-/** Whether a controller refused because its release keeps no history. */
+/** Whether the error means that the controller runs a release that keeps no history. */
 export function isWithoutHistory({ code }: { readonly code: string }): boolean {
   return code === 'unknown-verb' || code === 'unsupported-version';
 }
@@ -73,7 +73,7 @@ export const withoutHistory = {
   remedy: 'Upgrade one controller, then ask again: it keeps events from then on.',
 } as const;
 
-/** During an upgrade, some controllers may already support the request. */
+/** Finds a controller that supports `history.list`. During an upgrade, only some of them may. */
 async function nodeThatKnows(client: ApiClient, cause: unknown): Promise<string> {
   for (const { node, state } of await client.collectStatus(listenMs)) {
     if (state !== 'member' && state !== 'standalone') continue;
