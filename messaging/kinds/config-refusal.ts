@@ -1,4 +1,7 @@
-/** The refusal of a schema or of data, in the same words on the leader and in the command line's own check. */
+/**
+ * Errors for an invalid schema or invalid config data. The leader and the command line's local check share them, so
+ * that both use the same words.
+ */
 import { QuorateError } from '../errors.js';
 import { shellOperands } from '../text/shell-word.js';
 import type { SchemaProblem } from './json-schema.js';

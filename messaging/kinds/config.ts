@@ -23,7 +23,10 @@ export const configKind = defineKind({
 
 const configsMax = 32;
 
-/** Ids of the configs of a router or service. Without a default, so that entities without configs stay as they were. */
+/**
+ * Ids of the configs of a router or service. The field has no default, so that it is not added to entities without
+ * configs.
+ */
 export const configs = z
   .array(entityIdSchema)
   .max(configsMax, `has more than ${configsMax} configs`)

@@ -2,9 +2,9 @@
 import * as z from 'zod';
 import { formatCount } from '../text/words.js';
 
-/** Size of a document as compact JSON. */
+/** Maximum size of a document as compact JSON. */
 export const documentBytesMax = 64 * 1024;
-/** Levels of maps and lists, the document itself included. */
+/** Maximum nesting depth of maps and lists, including the document itself. */
 export const documentDepthMax = 32;
 
 export type JsonMap = Readonly<Record<string, unknown>>;
@@ -14,7 +14,7 @@ interface Problem {
   readonly message: string;
 }
 
-/** A map that every language reads and hashes alike (I-JSON, RFC 7493). */
+/** A JSON object that every programming language parses and hashes in the same way (I-JSON, RFC 7493). */
 export const document = z
   .unknown()
   .superRefine((value, context) => {
@@ -40,7 +40,10 @@ function problemOfDocument(value: unknown): Problem | null {
   };
 }
 
-/** `path` is a stack that is shared by all calls, and left as it is when a problem is found. */
+/**
+ * Finds the first problem in a value, recursively. All calls share `path` as a stack, which is not unwound after a
+ * problem is found.
+ */
 function problemWithin(value: unknown, path: string[]): Problem | null {
   if (typeof value === 'string') return value.isWellFormed() ? null : { path, message: 'contains a damaged character' };
   if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER))
@@ -60,7 +63,7 @@ function problemWithin(value: unknown, path: string[]): Problem | null {
   return null;
 }
 
-/** A refusal quotes the sender's text, and has to fit into an answer. */
+/** Truncates a text from the sender, so that an error that quotes it still fits into the answer. */
 export function shortened(text: string, lengthMax = 64): string {
   return text.length > lengthMax ? `${text.slice(0, lengthMax).toWellFormed()}…` : text;
 }

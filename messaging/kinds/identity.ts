@@ -8,7 +8,7 @@ export const identityKind = defineKind({
   fields: {
     type: z.enum(['user', 'device', 'service']).default('device'),
     roleAttributes,
-    /** Name of the identity in another directory. */
+    /** Name of the identity in an external user directory. */
     externalId: text(256).optional(),
     disabled: z.boolean().default(false),
   },

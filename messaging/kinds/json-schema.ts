@@ -1,9 +1,10 @@
 /**
- * Validates JSON Schemas, and data against them. Loading this module takes time and memory, so it is imported only where a config
- * is checked, and never by the library.
+ * Validates JSON Schemas, and data against them. Loading this module takes time and memory, so it is imported only
+ * where a config is checked, and never by the library's entry point.
  *
- * A schema cannot stall its user: patterns are matched in linear time (RE2), nothing is fetched, and each check has a time limit,
- * because references and `anyOf` can multiply the work in ways that no limit on size prevents.
+ * A schema cannot stall the process that uses it. Patterns are matched in linear time (RE2), and remote references are
+ * never fetched. Each check also has a time limit, because references and `anyOf` can multiply the work in ways that no
+ * size limit prevents.
  */
 import { createContext, Script } from 'node:vm';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
@@ -47,7 +48,7 @@ const formats = Object.fromEntries(
 
 export class SchemaChecker {
   readonly #msMax: number;
-  /** By the schema's JSON, the oldest first. */
+  /** Cache of compiled validators, keyed by the schema's JSON, oldest first. */
   readonly #compiled = new Map<string, ValidateFunction>();
   /** Validators of the schemas themselves, by dialect. */
   readonly #metas = new Map<string, Ajv>();
@@ -56,7 +57,7 @@ export class SchemaChecker {
     this.#msMax = msMax;
   }
 
-  /** Null if configs can be validated with this schema. */
+  /** Checks a schema. Returns null if configs can be validated with it. */
   checkSchema(schema: JsonMap): SchemaProblem | null {
     const dialect = dialectOf(schema);
     const Dialect = dialects.get(dialect);
@@ -64,21 +65,23 @@ export class SchemaChecker {
       return { field: 'schema.$schema', message: 'must name JSON Schema draft-07, 2019-09 or 2020-12' };
     const meta = this.#metas.get(dialect) ?? new Dialect({ logger: false, ownProperties: true });
     this.#metas.set(dialect, meta);
-    // The validator of schemas is compiled at its first use, which must not count against the time limit.
+    // The meta-schema is compiled at its first use. Trigger that here, so that it does not count against the time
+    // limit.
     meta.validateSchema({});
     return this.#bounded('schema', () => {
       if (meta.validateSchema(withoutDialect(schema)) !== true) return problemOf('schema', meta.errors?.[0]);
-      // Checking an empty map finds references that go round in a circle.
+      // Validating an empty object detects circular references.
       this.#validatorOf(schema)({});
       return null;
     });
   }
 
-  /** Null if the data fits. The schema has passed {@link checkSchema}. */
+  /** Validates data against a schema that has passed {@link checkSchema}. Returns null if the data is valid. */
   checkData(schema: JsonMap, data: unknown): SchemaProblem | null {
     return this.#bounded('data', () => {
       const validate = this.#validatorOf(schema);
-      // The errors of the alternatives come before that of their `anyOf`, and none of them alone is the cause.
+      // Report the last error. For a failed `anyOf`, the errors of its alternatives come first, and none of them alone
+      // is the cause.
       return validate(data) ? null : problemOf('data', validate.errors?.at(-1));
     });
   }
@@ -103,7 +106,7 @@ export class SchemaChecker {
   }
 }
 
-/** Node can interrupt only code that it runs as a script. */
+/** Checks run through a `vm` script, because Node can apply a timeout only to code that it runs as a script. */
 const callWork = new Script('work()');
 const workplace = createContext({});
 
@@ -133,7 +136,7 @@ function compile(schema: JsonMap): ValidateFunction {
     validateSchema: false,
     ownProperties: true,
     inlineRefs: false,
-    // 0.07 is a multiple of 0.01, although their quotient is not whole in binary.
+    // Tolerate rounding errors: 0.07 is a multiple of 0.01, although their floating-point quotient is not an integer.
     multipleOfPrecision: 9,
     formats: Object.assign(formatsNamedIn(schema), formats),
     strict: false,
@@ -148,13 +151,18 @@ function compile(schema: JsonMap): ValidateFunction {
   return ajv.compile(withoutDialect(schema));
 }
 
-/** An unknown format is only an annotation, as the specification says. The compiler has to be told so for each. */
+/**
+ * Declares every format in the schema as always valid. The specification treats an unknown format as a mere annotation,
+ * but Ajv needs each one to be declared.
+ */
 function formatsNamedIn(schema: JsonMap): Record<string, true> {
   const named = JSON.stringify(schema).matchAll(/"format":("(?:[^"\\]|\\.)*")/g);
   return Object.fromEntries([...named].map(([, name = '']) => [JSON.parse(name), true]));
 }
 
-/** A misspelt keyword would silently check nothing. */
+/**
+ * Turns Ajv's warning about an unknown keyword into an error, because a misspelt keyword would silently check nothing.
+ */
 function refuseUnknownKeyword(warning: unknown): void {
   const keyword = /unknown keyword: "(.*)"/s.exec(String(warning))?.[1];
   if (keyword !== undefined && !keyword.startsWith('x-'))
@@ -165,7 +173,7 @@ function linearPattern(pattern: string): { test(text: string): boolean; toString
   if (pattern.length > patternLengthMax) throw new Error(`a pattern has more than ${patternLengthMax} characters`);
   try {
     const compiled = RE2JS.compile(RE2JS.translateRegExp(pattern));
-    // The compiler tells patterns apart by their text.
+    // Ajv distinguishes patterns by the result of `toString`.
     return { test: (text) => compiled.test(text), toString: () => pattern };
   } catch (cause) {
     throw new Error(

@@ -12,26 +12,32 @@ export interface EntityReference {
 export type Spec = Readonly<Record<string, unknown>>;
 
 /**
- * A kind of entity. The rules of a `spec` are one schema for each field, and no rule spans two fields. So merging valid
- * fields into valid fields gives a valid spec, and the leader can validate a change before it proposes it, even if the
- * entity changes meanwhile. Commands are applied without these rules, so members of different versions with different rules
- * still reach the same model.
+ * A kind of entity. Each field of a `spec` has its own schema, and no rule spans two fields. Merging a valid patch into
+ * a valid spec therefore gives a valid spec, so the leader can validate a change before proposing it, even if the
+ * entity changes in the meantime. These schemas are not checked when a command is applied, so members whose versions
+ * have different schemas still reach the same model.
  */
 export interface KindDefinition {
   readonly kind: string;
-  /** Name in events. */
+  /** The plural of the kind, which is its name in events. */
   readonly plural: string;
   /** Summary in one sentence. */
   readonly summary: string;
-  /** Fills in defaults. Throws `invalid-entity` naming the field. */
+  /** Validates a spec, and fills in defaults. Throws `invalid-entity` with the name of the invalid field. */
   readonly parseSpec: (spec: Spec) => Spec;
   /** Validates the given fields; null restores the default, or deletes a field without one. Throws `invalid-entity`. */
   readonly parsePatch: (patch: Spec) => Spec;
-  /** The entities that must exist for as long as this one does. A pure function of a valid spec; part of applying. */
+  /**
+   * Returns the entities that must exist for as long as this one does. The state machine calls this when it applies a
+   * command, so it must be a pure function of the spec.
+   */
   readonly references: (spec: Spec) => readonly EntityReference[];
-  /** Fields of the spec, or `name`, that no update may change. Part of applying. */
+  /**
+   * Fields of the spec, or `name`, that no update may change. The state machine enforces this when it applies a
+   * command.
+   */
   readonly fixed: readonly string[];
-  /** For documentation and forms. */
+  /** The schema of each field, for documentation and forms. */
   readonly fields: Readonly<Record<string, z.ZodType>>;
 }
 
@@ -53,7 +59,7 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
     fixed,
     parseSpec: (spec) => accept(kind, compiled(schema).safeParse(spec, plainWords)),
     parsePatch: (patch) => parsePatch(kind, fields, patch),
-    // A stored spec went through `parseSpec` before it was proposed.
+    // The cast is safe, because a stored spec was validated with `parseSpec` before it was proposed.
     references: references === undefined ? noReferences : (spec) => references(spec as z.output<z.ZodObject<Fields>>),
   };
 }
@@ -117,7 +123,9 @@ export const roles = z
   .refine(distinct, { error: 'names a role twice' })
   .default([]);
 
-/** Free text that survives every encoding on its way: no lone surrogates, no control characters. */
+/**
+ * A schema for free text that survives conversion between encodings: it rejects lone surrogates and control characters.
+ */
 export function text(lengthMax: number) {
   return z
     .string()

@@ -2,7 +2,10 @@
 import { entityIdSchema } from '../schemas/model.js';
 import { invalid, isCleanText } from './kind.js';
 
-/** Tags of one entity. Also checked where a patch is applied, because patches add up. */
+/**
+ * Maximum number of tags on one entity. It is also checked when a patch is applied, because several valid patches can
+ * exceed it together.
+ */
 export const tagsMax = 64;
 const tagValueLengthMax = 1_024;
 const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
@@ -12,7 +15,10 @@ export function checkName(kind: string, name: string): void {
   if (name.trim() !== name || name === '') throw invalid(kind, 'name', 'is empty, or begins or ends with a space');
 }
 
-/** Configs and their types are referred to by id, so their names are their ids where that is possible. */
+/**
+ * Returns the name as the default id of a config or config type, if it is a valid id. Other entities refer to these
+ * kinds by id.
+ */
 export function defaultId(kind: string, name: string): string | undefined {
   return kind === 'configType' || (kind === 'config' && entityIdSchema.safeParse(name).success) ? name : undefined;
 }
@@ -24,7 +30,10 @@ export function checkId(kind: string, id: string | undefined, name: string): voi
   if (id !== undefined && id !== name) throw invalid(kind, 'id', 'must be the same as the name, or be left out');
 }
 
-/** Leaves room for later updates: routers refuse a version that is not a safe integer. */
+/**
+ * Highest version that an imported entity may have. It leaves room for later updates, because routers reject a version
+ * that is not a safe integer.
+ */
 const importedVersionMax = 2 ** 52;
 
 export function checkImportedVersion(kind: string, version: number): void {

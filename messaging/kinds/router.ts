@@ -10,9 +10,9 @@ export const routerKind = defineKind({
     roleAttributes,
     /** A disabled router is refused at hello. */
     disabled: z.boolean().default(false),
-    /** Added to the cost of every path through it. */
+    /** Added to the cost of every path through this router. */
     cost: z.int().min(0).max(65_535).default(0),
-    /** Paths may begin or end here, but not pass through. */
+    /** If true, paths may begin or end at this router, but not pass through it. */
     noTraversal: z.boolean().default(false),
     configs,
   },

@@ -1,6 +1,6 @@
 /**
- * The verbs of the API as a table: parameters, result, and which controller to ask. The controller's dispatcher, the client and
- * docs/protocol.md are made from it.
+ * The verbs of the API as a table: parameters, result, and which controller to ask. The controller's dispatcher, the
+ * client and docs/protocol.md are derived from it.
  */
 import * as z from 'zod';
 import { type WireError, wireErrorSchema } from '../errors.js';
@@ -33,19 +33,23 @@ import { routerViewSchema } from './router.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
 interface Verb {
-  /** One sentence. */
+  /** A short description for the reference. */
   readonly summary: string;
-  /** `leader`: needs the leader. `any`: any member answers. `node`: about one controller, asked by its id. */
+  /**
+   * The receiver of the request: the leader, any member, or one specific controller (`node`), which is addressed by its
+   * id.
+   */
   readonly to: 'leader' | 'any' | 'node';
   /** Whether the verb changes something. Its request id then makes a retry harmless. */
   readonly changes: boolean;
-  /** The protocol version that introduced the verb; absent: the first. */
+  /** The protocol version that introduced the verb. Default: 1. */
   readonly since?: number;
   /**
-   * The work may take long. The client waits for the answer instead of repeating the request, which would start the work again.
+   * Set if the work may take long. The client then waits for the answer instead of retrying, because a retry would
+   * start the work again.
    */
   readonly takesLong?: true;
-  /** Several requests may travel in one message: see `apiBatchSchema`. */
+  /** Set if several requests may be sent in one message (see `apiBatchSchema`). */
   readonly batched?: true;
   readonly params: z.ZodType;
   readonly result: z.ZodType;
@@ -60,7 +64,10 @@ export const snapshotViewSchema = z.object({
   createdAt: z.number().nullable(),
   /** The controller that wrote the snapshot. */
   createdBy: z.string().nullable(),
-  /** `manual` if an operator requested it, `scheduled` for a scheduled backup, `automatic` if the model was about to be replaced. */
+  /**
+   * Why the snapshot was written: `manual` if an operator requested it, `scheduled` for a scheduled backup, `automatic`
+   * if the model was about to be replaced.
+   */
   origin: z.enum(['manual', 'scheduled', 'automatic', 'transfer']).nullable(),
   /** Description of the damage, if any was found. */
   problem: z.string().nullable(),
@@ -84,11 +91,14 @@ const undoParameters = z.object({
   change: changeNameSchema,
   /** Undoes only the change at this position, and not the other changes of the same command. */
   only: z.boolean().default(false),
-  /** Allows the undo to overwrite later changes of the same entities up to this index, usually the index of its plan. */
+  /**
+   * Allows the undo to overwrite later changes to the same entities, up to this index. Usually this is the index in the
+   * `position` of the undo plan.
+   */
   overwrite: z.int().min(0).default(0),
 });
 
-/** Progress of a file that a controller receives for a restore. `ready`: complete, read and checked. */
+/** State of a file that a controller receives for a restore. `ready` means that it is complete and verified. */
 export const stagedStateSchema = z.enum(['missing', 'receiving', 'verifying', 'ready', 'failed']);
 
 export const apiVerbs = {
@@ -233,7 +243,10 @@ export const apiVerbs = {
         before: z.int().min(1).optional(),
         /** Returns only changes up to this position, such as `r42@3`. The position may belong to an earlier timeline. */
         through: z.string().max(32).optional(),
-        /** Without `kind`: only commands whose request id begins with this text. Controllers before 0.3.0 ignore it. */
+        /**
+         * Returns only commands whose request id begins with this text. Applies only without `kind`. Controllers before
+         * 0.3.0 ignore it.
+         */
         requestIdPrefix: z.string().max(64).optional(),
         limit: z.int().min(1).max(500).default(50),
       })
@@ -267,7 +280,7 @@ export const apiVerbs = {
     since: 3,
     params: undoParameters,
     result: z.object({
-      /** Counts of the changes; empty if nothing had to change. */
+      /** Counts of the changes that the undo made. Empty if nothing had to change. */
       counts: z.array(changeCountSchema),
       position: positionSchema,
     }),
@@ -278,9 +291,9 @@ export const apiVerbs = {
     to: 'node',
     changes: false,
     params: z.object({
-      /** Defaults to the current index of the model. */
+      /** The index at which to hash the model. Defaults to the current index of the model. */
       index: z.int().min(0).optional(),
-      /** How long to wait until the index has been applied. */
+      /** How long to wait for the member to apply that index, in milliseconds. */
       waitMs: z.int().min(0).max(5000).default(1000),
     }),
     result: z.object({
@@ -343,7 +356,7 @@ export const apiVerbs = {
     to: 'node',
     changes: true,
     params: z.object({
-      /** Name from `snapshot.list`. */
+      /** Name of the snapshot, as returned by `snapshot.list`. */
       name: z.string().min(1).max(255),
     }),
     result: snapshotViewSchema.extend({ sha256: z.string() }),
@@ -415,14 +428,17 @@ export const apiVerbs = {
     to: 'leader',
     changes: true,
     params: z.object({
-      /** Hash of the whole file. */
+      /** SHA-256 of the whole file. */
       sha256: sha256Schema,
       sizeBytes: z.int().min(1),
-      /** One chunk of the file, which must begin at `receivedBytes`. Omit it to ask only for the progress. */
+      /**
+       * One chunk of the file. Its `offset` must be the `receivedBytes` of the previous answer. Omit it to ask only for
+       * the progress.
+       */
       chunk: z
         .object({
           offset: z.int().min(0),
-          /** Base64. */
+          /** The bytes of the chunk, in Base64. */
           data: z.base64().max(Math.ceil(uploadChunkBytesMax / 3) * 4),
         })
         .optional(),
@@ -430,7 +446,7 @@ export const apiVerbs = {
     result: z.object({
       node: nodeIdSchema,
       state: stagedStateSchema,
-      /** Offset of the next chunk. */
+      /** Number of bytes received so far, which is the offset of the next chunk. */
       receivedBytes: z.int().min(0),
     }),
   },
@@ -475,7 +491,10 @@ export const apiVerbs = {
     since: 2,
     params: z.object({ id: z.string() }),
     result: operationPlanSchema.extend({
-      /** `anew` starts again, `forward` continues at the failed step, `back` continues the rollback; `none` if it is running. */
+      /**
+       * How the operation would continue: `anew` starts again, `forward` continues at the failed step, and `back`
+       * continues the rollback. `none` means that it is already running.
+       */
       how: z.enum(['anew', 'forward', 'back', 'none']),
     }),
   },
@@ -503,7 +522,7 @@ export const apiVerbs = {
     since: 2,
     params: z.object({
       level: logLevelSchema.optional(),
-      /** After this time the controller returns to the level that it was started with. */
+      /** Time in milliseconds after which the controller returns to the level that it was started with. */
       forMs: z.int().min(1_000).max(86_400_000).optional(),
     }),
     result: z.object({
@@ -519,11 +538,11 @@ export const apiVerbs = {
     since: 6,
     params: none,
     result: z.object({
-      /** Null if the controller has no such file. */
+      /** Null if the controller has no seed file or creds file. */
       publicKey: z.string().nullable(),
       /** Whether the controller has a creds file that it can replace. */
       mayReplace: z.boolean(),
-      /** Inode and time of change of the file, by which a client on the same machine recognises it. */
+      /** Inode and change time of the key file. A client on the same machine uses them to recognise the file. */
       fileId: z.string().optional(),
     }),
   },
@@ -613,8 +632,8 @@ export const apiRequestSchema = z.object({
   v: z.int(),
   requestId: requestIdSchema,
   /**
-   * Id of the first request of a command that makes several changes. History and undo treat these changes as one. Not
-   * needed if that id is a UUID.
+   * For a command that makes several changes, the id of its first request. History and undo treat these changes as one.
+   * Not needed if that id is a UUID and the later ids are numbered `ID-2`, `ID-3` and so on.
    */
   partOf: requestIdSchema.optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
@@ -631,7 +650,7 @@ export type ApiResponse = z.infer<typeof apiResponseSchema>;
 
 export const batchRequestsMax = 64;
 
-/** Several requests with one verb. Each is carried out or refused by itself, as if it had come alone. */
+/** Several requests with the same verb. Each succeeds or fails independently, as if it had been sent alone. */
 export const apiBatchSchema = z.object({
   v: messageVersionSchema,
   requests: z.array(z.unknown()).min(1).max(batchRequestsMax),

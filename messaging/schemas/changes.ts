@@ -1,4 +1,4 @@
-/** Past changes of the model, and what it takes to undo them. */
+/** Past changes of the model, and plans for undoing them. */
 import * as z from 'zod';
 import { wireErrorSchema } from '../errors.js';
 import { positionSchema } from '../position.js';
@@ -19,11 +19,11 @@ export type ChangeCount = z.infer<typeof changeCountSchema>;
 /** The change made by one command. If it changed several entities, this describes the last of them. */
 export const pastChangeSchema = z.object({
   position: positionSchema,
-  /** Id of the request. A command that makes several changes numbers them: `ID`, `ID-2`, `ID-3`. */
+  /** Id of the request. A command that makes several changes numbers their ids: `ID`, `ID-2`, `ID-3`. */
   requestId: z.string(),
   /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   by: z.string(),
-  /** Milliseconds since 1970, by the clock of the leader that accepted the request. */
+  /** Time of the change, in milliseconds since 1970, by the clock of the leader that accepted the request. */
   at: z.number(),
   type: changeCountSchema.shape.type,
   /** The entity after the change; for a deletion, its last state. */
@@ -35,7 +35,7 @@ export const pastChangeSchema = z.object({
 });
 export type PastChange = z.infer<typeof pastChangeSchema>;
 
-/** Names a change: its position as people write it (`r42@3`), or the id of the request. */
+/** Identifies a change, either by its formatted position (`r42@3`) or by the id of its request. */
 export const changeNameSchema = z.string().min(4).max(128);
 
 export const undoStepSchema = z.object({
@@ -53,7 +53,7 @@ export const undoObstacleSchema = z.object({
   kind: entityKindSchema,
   id: entityIdSchema,
   error: wireErrorSchema,
-  /** The later change of the entity, if that is the conflict. */
+  /** The later change of the entity. Present if that change is the reason for the conflict. */
   later: pastChangeSchema.optional(),
 });
 export type UndoObstacle = z.infer<typeof undoObstacleSchema>;

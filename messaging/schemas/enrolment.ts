@@ -1,6 +1,6 @@
 /**
- * Enrolment: a router sends the public key that it made. JSON, on `enrolment.<router>`. With static keys the registrar answers.
- * In operator mode the leader does, and a router replaces its key in the same way.
+ * Enrolment: a router sends the public key that it has created, as JSON on `enrolment.<router>`. With static keys, the
+ * registrar answers. In NATS operator mode the leader answers, and a router also uses this request to replace its key.
  */
 import * as z from 'zod';
 import { wireErrorSchema } from '../errors.js';
@@ -8,16 +8,19 @@ import { messageVersionSchema } from '../protocol.js';
 
 export const enrolmentRequestSchema = z.object({
   v: messageVersionSchema,
-  /** Public half of the key pair that the router made. The seed never leaves the router. */
+  /** Public key of the key pair that the router has created. The seed never leaves the router. */
   publicKey: z.string().max(64),
-  /** Needed in operator mode. Both signatures are of the text `quorate-key CLUSTER ROUTER PUBLICKEY`, in base64url. */
+  /**
+   * Proves that the sender may enrol the key. Required in operator mode. Both signatures cover the text
+   * `quorate-key CLUSTER ROUTER PUBLICKEY`, and are encoded in base64url.
+   */
   proof: z
     .object({
-      /** Public key of the token, or the router's present key. */
+      /** Public key of the enrolment token, or the router's current public key. */
       by: z.string().max(64),
-      /** Made with the key `by`. */
+      /** Signature made with the key that `by` names. */
       signature: z.string().max(128),
-      /** Made with the new key. */
+      /** Signature made with the new key, which proves that the router has its seed. */
       possession: z.string().max(128),
     })
     .optional(),
@@ -32,9 +35,9 @@ export const enrolmentReplySchema = z.discriminatedUnion('ok', [
   z.object({
     v: messageVersionSchema,
     ok: z.literal(true),
-    /** In operator mode: the router's JWT for the new key. */
+    /** In operator mode, the router's JWT for the new key. */
     jwt: z.string().optional(),
-    /** With static keys: true if somebody has to copy the accounts to the NATS servers before they accept the key. */
+    /** With static keys, true if an operator must copy the accounts to the NATS servers before they accept the key. */
     byHand: z.boolean().optional(),
   }),
   z.object({ v: messageVersionSchema, ok: z.literal(false), error: wireErrorSchema }),

@@ -12,7 +12,7 @@ const common = {
   v: messageVersionSchema,
   /** The controller that published the event. */
   event_src_id: z.string(),
-  /** RFC 3339. */
+  /** Time of the event, in RFC 3339 format. */
   timestamp: z.string(),
   event_id: z.string(),
   /** Timeline of the publisher's model. Absent if the publisher has no model, or if the event has a `position`. */
@@ -139,7 +139,7 @@ export const eventSchema = z.discriminatedUnion('namespace', [
 ]);
 export type QuorateEvent = z.infer<typeof eventSchema>;
 
-/** The subject's part after `events.` */
+/** Returns the part of the event's subject after `events.`. */
 export function eventSubjectType(event: QuorateEvent): string {
   switch (event.namespace) {
     case 'cluster':

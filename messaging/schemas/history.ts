@@ -1,4 +1,4 @@
-/** The history of events that the controllers keep, as it is asked for in pages. */
+/** The request and the answer for reading past events in pages. */
 import * as z from 'zod';
 import { historyKinds } from '../history/kinds.js';
 import { eventSchema } from './events.js';
@@ -11,7 +11,7 @@ export const historyParamsSchema = z.object({
   since: timeSchema.optional(),
   /** Returns only events before this time, in milliseconds since 1970. */
   until: timeSchema.optional(),
-  /** Defaults to all kinds. */
+  /** Returns only events of these kinds. Defaults to all kinds. */
   kinds: z.array(z.enum(historyKinds)).min(1).max(historyKinds.length).optional(),
   /** The point at which the previous page ended. Omit it to get the newest events. */
   before: z
@@ -33,7 +33,7 @@ export const historyParamsSchema = z.object({
 });
 
 export const historyPageSchema = z.object({
-  /** Newest first. */
+  /** The events of this page, newest first. */
   events: z.array(eventSchema),
   more: z.boolean(),
   /** Time of the oldest event that the controller keeps, in milliseconds since 1970. Null if it keeps none. */

@@ -15,7 +15,7 @@ export const entitySchema = z.object({
   name: entityNameSchema,
   /** Starts at 1, and increases with each change of the entity. Used for compare-and-set. */
   version: z.int().min(1),
-  /** Milliseconds since 1970, by the clock of the leader. */
+  /** Time of creation, in milliseconds since 1970, by the clock of the leader. */
   createdAt: z.number(),
   updatedAt: z.number(),
   tags: z.record(z.string(), z.string()),
@@ -23,7 +23,7 @@ export const entitySchema = z.object({
 });
 export type Entity = z.infer<typeof entitySchema>;
 
-/** An entity to create. Without an id, the leader makes one. */
+/** An entity to create. If it has no id, the leader assigns one. */
 export const entityDraftSchema = z.object({
   kind: entityKindSchema,
   id: entityIdSchema.optional(),
@@ -59,7 +59,7 @@ export const specFields: Readonly<Record<string, Readonly<Record<string, SpecFie
 /** The field of a kind's spec that holds nested JSON. */
 export const documentFields: Readonly<Record<string, string>> = { config: 'data', configType: 'schema' };
 
-/** Name of each kind in events (`entityType`), after OpenZiti's names. */
+/** Name of each kind in events (`entityType`). The names follow OpenZiti. */
 export const entityTypeOfKind: Readonly<Record<string, string>> = {
   router: 'routers',
   service: 'services',

@@ -1,6 +1,6 @@
 /**
- * Names to which later versions may add, such as workflows and states. A reader (a console, a script, a member during an upgrade)
- * must not lose a whole record because of one unknown name, so the name is kept as text.
+ * Enumerations that later versions may extend, such as workflows and states. An unknown name is kept as a string,
+ * because a reader (a console, a script, a member during an upgrade) must not lose a whole record over it.
  */
 import * as z from 'zod';
 

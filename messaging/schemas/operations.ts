@@ -1,4 +1,6 @@
-/** Operations: workflows that were started. Their records are kept in the model, published and shown. */
+/**
+ * Schemas for operations. An operation is one run of a workflow, and its record is stored in the model and published.
+ */
 import * as z from 'zod';
 import { wireErrorSchema } from '../errors.js';
 import { identifierSchema, nodeIdSchema } from '../identifiers.js';
@@ -7,27 +9,36 @@ import { newerNameSchema, orNewer } from './newer.js';
 /** SHA-256 of a file, in hexadecimal. */
 export const sha256Schema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 in hexadecimal');
 
-/** Routers that cannot understand the new index type. The cluster refuses them after the operation. */
+/**
+ * Ids of routers to leave behind, because they do not support the new index type. The cluster refuses them after the
+ * operation.
+ */
 const leaveBehind = { leaveBehind: z.array(identifierSchema).max(1_000).default([]) };
 
-/** Workflows that take a key from a controller. The keys are on the operator's machine, so a command there does one step. */
+/**
+ * Workflows that revoke or rotate the key of a controller. The keys are on the operator's machine, so one step is
+ * performed by the command that runs there.
+ */
 export const keyParametersSchema = z.discriminatedUnion('workflow', [
   z.object({ workflow: z.literal('revoke-key'), node: nodeIdSchema }),
-  /** `cutsOff`: the controller does not hold its new key yet when the old one ends. */
+  /** `cutsOff` is true if the controller does not have its new key yet when the old one is revoked. */
   z.object({ workflow: z.literal('rotate-key'), node: nodeIdSchema, cutsOff: z.boolean().default(false) }),
 ]);
 export type KeyParameters = z.infer<typeof keyParametersSchema>;
 
-/** The step that the command does. It must not revoke the key before this step is running. */
+/** The step that the operator's command performs. The command must not revoke the key before this step is running. */
 export const revokeStepName = 'revoke-old-key';
 
 export const keyReportSentenceMax = 1_000;
 
-/** The progress of that command. */
+/** The progress that the operator's command reports for that step. */
 export const keyReportSchema = z.object({
-  /** `refused`: each NATS server was seen to refuse the key. `unconfirmed`: it is revoked, but may still work on some. */
+  /**
+   * Progress of the revocation. `refused` means that every NATS server was seen to refuse the key. `unconfirmed` means
+   * that the key is revoked, but may still work on some servers.
+   */
   state: z.enum(['working', 'refused', 'unconfirmed', 'failed']),
-  /** The result of the tests on the servers, or the reason of the failure. */
+  /** A description of the test results on the servers, or of the reason for the failure. */
   sentence: z.string().max(keyReportSentenceMax),
 });
 export type KeyReport = z.infer<typeof keyReportSchema>;
@@ -35,7 +46,7 @@ export type KeyReport = z.infer<typeof keyReportSchema>;
 export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   z.object({ workflow: z.literal('join'), node: nodeIdSchema, role: z.enum(['voter', 'learner']).default('voter') }),
   z.object({ workflow: z.literal('remove'), node: nodeIdSchema }),
-  /** `node` leaves and `with` takes its place. The leader fills in the role, that of the leaving member. */
+  /** `with` replaces `node`. The leader sets `role` to the role of the member that leaves. */
   z.object({
     workflow: z.literal('replace'),
     node: nodeIdSchema,
@@ -44,7 +55,10 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   }),
   z.object({ workflow: z.literal('promote'), node: nodeIdSchema }),
   z.object({ workflow: z.literal('demote'), node: nodeIdSchema }),
-  /** `from` is the version that the member ran before. The leader fills it in; null if the member's status was not heard. */
+  /**
+   * `from` is the version that the member ran before. The leader fills it in, and leaves it null if it has no status of
+   * the member.
+   */
   z.object({
     workflow: z.literal('upgrade'),
     node: nodeIdSchema,
@@ -55,7 +69,7 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   }),
   /** Without a target, the leader chooses the voter that has caught up furthest. */
   z.object({ workflow: z.literal('transfer'), to: nodeIdSchema.nullable().default(null) }),
-  /** The file was given to a controller before: see `restore.stage`. */
+  /** The file must already have been uploaded to a controller (see `restore.stage`). */
   z.object({
     workflow: z.literal('restore'),
     sha256: sha256Schema,
@@ -68,8 +82,8 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
   /** A cluster becomes a standalone controller again, and the other members are removed. Default for `node`: the leader. */
   z.object({ workflow: z.literal('rollback'), node: nodeIdSchema.nullable().default(null), ...leaveBehind }),
   /**
-   * Routers that hold another model give it up and follow this cluster. The leader fills in the ids of the other clusters that
-   * they follow, and the highest epoch among them.
+   * Routers that hold another model discard it, and follow this cluster. The leader fills in the ids of the other
+   * clusters that they follow, and the highest epoch among those clusters.
    */
   z.object({
     workflow: z.literal('adopt'),
@@ -81,15 +95,21 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
 export type WorkflowParameters = z.infer<typeof workflowParametersSchema>;
 export type WorkflowName = WorkflowParameters['workflow'];
 
-/** Operations that begin a timeline. They run without a leader, so their records are written with the new timeline. */
+/**
+ * Operations that begin a timeline without a leader. Their records are therefore written together with the new
+ * timeline.
+ */
 const beginnings = [
-  /** The quorum is lost for good: `node` continues alone, without data that only the controllers left behind hold. */
+  /**
+   * The quorum is permanently lost, and `node` continues alone. Data that exists only on the controllers left behind is
+   * lost.
+   */
   z.object({
     workflow: z.literal('recover'),
     node: nodeIdSchema,
     leaveBehind: z.array(nodeIdSchema).max(128).default([]),
   }),
-  /** The cluster is gone: `node` begins a new one with the model from a file. */
+  /** The cluster no longer exists, and `node` starts a new one with the model from a file. */
   z.object({
     workflow: z.literal('new-cluster'),
     node: nodeIdSchema,
@@ -165,11 +185,13 @@ export const originSchema = z.string().max(256);
 /** Parameters of an unknown workflow from a newer version. They can be read and shown, but not run. */
 const newerParametersSchema = z.looseObject({ workflow: newerNameSchema });
 
-/** An operation's record for readers, who accept any workflow. */
+/** An operation's record as clients read it. It accepts unknown workflows of newer versions. */
 export const operationViewSchema = z.object({
   id: identifierSchema,
   parameters: z.union([operationParametersSchema, newerParametersSchema]),
-  /** A description that begins with a verb. Controllers add it to their answers, but do not store it. */
+  /**
+   * A description of the operation, beginning with a verb. Controllers add it to their answers, but do not store it.
+   */
   title: z.string().optional(),
   /** A description of the result of a successful operation. Like `title`, it is not stored. */
   outcome: z.string().optional(),
@@ -215,25 +237,28 @@ export function isKnown(parameters: ParametersView): parameters is OperationPara
   return operationParametersSchema.safeParse(parameters).success;
 }
 
-/** Whether `operation.resume` can continue it. Operations for keys need their command, and those without a leader happen once. */
+/**
+ * Whether `operation.resume` can continue the operation. Key operations cannot be resumed, because they need the
+ * operator's command. Neither can those that ran without a leader.
+ */
 export function isResumable({ state, parameters }: Pick<OperationView, 'state' | 'parameters'>): boolean {
   return state === 'failed' && !['revoke-key', 'rotate-key', 'recover', 'new-cluster'].includes(parameters.workflow);
 }
 
-/** An operation's record for the leader, who accepts only workflows that it can run. */
+/** An operation's record as the leader reads it. It accepts only the workflows that this version knows. */
 export const operationSchema = operationViewSchema.extend({ parameters: operationParametersSchema });
 export type Operation = z.infer<typeof operationSchema>;
 
 /** The answer to a dry run. */
 export const operationPlanSchema = z.object({
   parameters: workflowParametersSchema,
-  /** A description that begins with a verb. Older controllers do not send it. */
+  /** A description of the operation, beginning with a verb. Older controllers do not send it. */
   title: z.string().optional(),
   findings: z.array(findingSchema),
   before: impactSchema,
   after: impactSchema,
   steps: z.array(z.object({ step: z.string(), title: z.string() })),
-  /** False if a check failed. */
+  /** Whether the operation may be started. False if a check failed. */
   mayRun: z.boolean(),
   /** Text to type as confirmation, such as the controller's id. */
   confirmation: z.string(),

@@ -1,12 +1,12 @@
-/** What routers report about applying changes, and what the leader makes of those reports. */
+/** The routers' reports about applying changes, and the leader's summaries of those reports. */
 import * as z from 'zod';
 import { positionSchema } from '../position.js';
 import { entityIdSchema, entityKindSchema } from './model.js';
 
-/** Longest list of rejections in one report. */
+/** Maximum number of rejections in one report. */
 export const rejectionsReportedMax = 16;
 export const reasonCharactersMax = 256;
-/** Longest list of routers or entities in an answer; the counts are complete. */
+/** Maximum number of routers or entities that an answer lists. The counts always include all of them. */
 export const rolloutListedMax = 20;
 
 export const rejectionSchema = z.object({
@@ -16,12 +16,12 @@ export const rejectionSchema = z.object({
   version: z.int().min(1),
   /** Position at which the entity reached the router. Absent if it was part of the model with which the router started. */
   position: positionSchema.optional(),
-  /** An explanation for operators. It is truncated to 256 characters. */
+  /** The reason for the rejection, for operators. It is truncated to 256 characters. */
   reason: z.string(),
 });
 export type Rejection = z.infer<typeof rejectionSchema>;
 
-/** What a router's program has done with the changes that it received. */
+/** How far a router's program has applied the changes that it received, and which ones it rejected. */
 export const appliedSchema = z.object({
   /** The program has applied or rejected every change up to this position. Null until it has processed its first model. */
   position: positionSchema.nullable(),
@@ -39,18 +39,20 @@ const rejectedEntity = {
   name: z.string(),
 };
 
-/** The progress of one change through the fleet. */
+/** The progress of one change across all routers. */
 export const rolloutSchema = z.object({
   position: positionSchema,
-  /** Each router is counted once. */
+  /** Number of routers in each state. Each router is counted once. */
   counts: z.object({
     applied: z.int(),
-    /** Routers that hold the change, but whose program does not report whether it has applied changes. */
+    /**
+     * Number of routers that have received the change, but whose program does not report whether it applies changes.
+     */
     received: z.int(),
     rejected: z.int(),
-    /** Online routers that have not reached the position yet. */
+    /** Number of online routers that have not reached the position yet. */
     pending: z.int(),
-    /** Includes refused routers, and routers of the model that have never connected. */
+    /** Number of offline routers. Includes refused routers, and routers in the model that have never connected. */
     offline: z.int(),
   }),
   /** One rejection for each of the first 20 routers that rejected the change. */
@@ -65,7 +67,7 @@ export type Rollout = z.infer<typeof rolloutSchema>;
 export const rolloutParamsSchema = z.object({
   /** Position of a change, by default the newest one. The other changes of the same command are included. */
   position: positionSchema.optional(),
-  /** Also counts rejections of other changes. */
+  /** If true, also counts rejections of changes other than the one at `position`. */
   allRejections: z.boolean().default(false),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),
@@ -83,7 +85,10 @@ export const rejectionsSchema = z.object({
       /** One of those routers, and its reason. */
       router: z.string(),
       reason: z.string(),
-      /** The entity's last change, for `model.undo`; null if the journal no longer holds it. */
+      /**
+       * Position of the entity's last change, which can be passed to `model.undo`. Null if the journal no longer
+       * contains it.
+       */
       change: positionSchema.nullable(),
     }),
   ),

@@ -20,7 +20,7 @@ export const endpointSchema = z.object({
 });
 export type Endpoint = z.infer<typeof endpointSchema>;
 
-/** The list of controllers. It holds at least one, ensured by the type and by the schema. */
+/** The list of controllers. Both the schema and the type require at least one entry. */
 export const endpointListSchema = z.object({
   v: messageVersionSchema,
   cluster: z.string(),
@@ -45,7 +45,10 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
 const followedCluster = { clusterId: z.string().max(64).optional() };
 /** Number of entities that the router holds. Absent from older routers. */
 const heldEntities = { entities: z.int().min(0).optional() };
-/** Absent if the router's program does not report. */
+/**
+ * How far the router's program has applied changes, and which ones it rejected. Absent if the program does not report
+ * this.
+ */
 const appliedByProgram = { applied: appliedSchema.optional() };
 
 export const helloRequestSchema = z.object({
@@ -74,8 +77,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     protocolVersion: z.int(),
     heartbeatMs: z.number(),
     /**
-     * The endpoint list. It is validated separately, so that an invalid list does not invalidate the whole answer. Absent if
-     * the router holds a newer list.
+     * The list of controllers. It is validated separately, so that an invalid list does not invalidate the whole
+     * answer. Absent if the router has a newer list.
      */
     endpoints: z.unknown().optional(),
     /** Position of the answering controller's model. */
@@ -88,7 +91,7 @@ export type HelloReply = z.infer<typeof helloReplySchema>;
 /** Position and hash of a router's model, for comparing it with the controllers' model. */
 export const modelReportSchema = z.object({
   position: positionSchema,
-  /** Hash of all entities that the router holds: see `EntityHash`. */
+  /** SHA-256 of all entities that the router holds, computed as for an export. */
   entitiesSha256: z.string().regex(/^[0-9a-f]{64}$/),
 });
 export type ModelReport = z.infer<typeof modelReportSchema>;
@@ -96,14 +99,14 @@ export type ModelReport = z.infer<typeof modelReportSchema>;
 /** Like a {@link ModelReport}, with a checksum that a router can keep up to date with each change. */
 export const modelSumSchema = z.object({
   position: positionSchema,
-  /** Sum of the hashes of all entities that the router holds: see `entity-sum.ts`. */
+  /** Sum of the SHA-256 hashes of all entities that the router holds, modulo 2^256, in hexadecimal. */
   entitiesSum: z.string().regex(/^[0-9a-f]{64}$/),
 });
 export type ModelSum = z.infer<typeof modelSumSchema>;
 
 /**
- * Contains everything that controllers show about a router, because only one of them received the hello and all of them track the
- * router.
+ * A router's heartbeat. It contains everything that controllers show about the router, because all controllers track
+ * the router, but only one of them received its hello.
  */
 export const heartbeatSchema = z.object({
   v: messageVersionSchema,
@@ -136,9 +139,9 @@ export const heartbeatSchema = z.object({
 export type Heartbeat = z.infer<typeof heartbeatSchema>;
 
 /**
- * Requests missing data: the changes after `position`, or the model in pages. Any controller may answer the first page. The other
- * pages are requested from the same controller (`routerRequest(router, 'sync', controller)`), because all must have the same
- * position.
+ * Requests missing data: either the changes after a position, or the model in pages. Any controller may answer the
+ * request for the first page. Later pages are requested from the same controller
+ * (`routerRequest(router, 'sync', controller)`), because all pages must have the same position.
  */
 export const syncRequestSchema = z.object({
   v: messageVersionSchema,
@@ -150,15 +153,20 @@ export const syncRequestSchema = z.object({
       what: z.literal('model'),
       /** Cursor from the previous page; null for the first page. */
       cursor: z.string().max(512).nullable(),
-      /** `own`: only the part that this router needs, chosen by the controller. Default: the whole model. */
+      /**
+       * With `own`, the controller sends only the part of the model that this router needs. Default: the whole model.
+       */
       scope: z.enum(['whole', 'own']).optional(),
-      /** With `own`: the part includes configs and their types. Older routers do not ask for them, and would not follow them. */
+      /**
+       * With the scope `own`, whether the part includes configs and their types. Older routers do not ask for them, and
+       * would not keep them up to date.
+       */
       configs: z.boolean().optional(),
-      /** For the first page: a model older than this position is of no use to the router. */
+      /** For the first page, the lowest position of the model that the router can use. */
       atLeast: positionSchema.optional(),
       /**
-       * For the first page: the router's position on an earlier timeline. If a migration or restore began the present timeline
-       * exactly there, the answer may be a `difference`.
+       * For the first page, the router's position on an earlier timeline. If a migration or restore began the current
+       * timeline exactly at this position, the answer may be a `difference`.
        */
       from: positionSchema.optional(),
     }),
@@ -175,7 +183,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     v: messageVersionSchema,
     what: z.literal('changes'),
     controller: identifierSchema,
-    /** Oldest first, without a gap. */
+    /** The changes after the requested position, oldest first and without gaps. */
     changes: z.array(modelChangeSchema),
     /** Position of the controller's model. If `more` is false, `changes` contains every change up to this position. */
     position: positionSchema,
@@ -188,7 +196,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     /** Position of the model. It is the same on all pages. */
     position: positionSchema,
     entities: z.array(entitySchema),
-    /** Null on the last page. */
+    /** Cursor for requesting the next page. Null on the last page. */
     cursor: z.string().nullable(),
   }),
   z.object({
@@ -202,18 +210,21 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     /** The changes that turn the model at `from` into the model at `position`. Empty after a migration. */
     changes: z.array(entityDifferenceSchema),
   }),
-  /** `snapshot-required`, `behind`, `overloaded` (with `details.retryAfterMs`), `timeline-conflict`, ... */
+  /**
+   * The error code is, for example, `snapshot-required`, `behind`, `overloaded` (with `details.retryAfterMs`) or
+   * `timeline-conflict`.
+   */
   z.object({ v: messageVersionSchema, what: z.literal('refused'), error: wireErrorSchema }),
 ]);
 export type SyncReply = z.infer<typeof syncReplySchema>;
 
-/** A router's alarm or refusal, for the operator. It is a request, and is sent again until it is answered. */
+/** An alert from a router for the operator. It is sent as a request, and is retried until it is answered. */
 export const routerAlertSchema = z.object({
   v: messageVersionSchema,
   /** Id of the alert. The resulting event has the same id, so that a repeated alert can be recognised. */
   id: z.string().min(8).max(64),
   router: identifierSchema,
-  /** For example, `router.endpoints.refused` or `router.timeline.conflict`. */
+  /** Stable name of the problem, such as `router.endpoints.refused` or `router.timeline.conflict`. */
   code: z.string().max(64),
   severity: z.enum(['info', 'warning', 'error']),
   message: z.string().max(1024),
@@ -231,10 +242,11 @@ export const routerAlertReplySchema = z.object({
 
 /**
  * Messages on `to-router.<id>`, from the controllers to one router.
- *
- * `hello-again` is sent to a router that fell behind without noticing, because the last event before a pause was lost: the answer
- * to its hello shows the newest position. `report` asks for a heartbeat that includes a model report. `reload` is sent to a router
- * whose report differs from the model: it fetches the whole model again, and keeps its own until then.
+ * - `hello-again` is sent to a router that fell behind without noticing, because it missed the last event before a
+ *   quiet period. The answer to its next hello contains the newest position.
+ * - `report` asks for a heartbeat that includes the hash of the router's model.
+ * - `reload` is sent to a router whose hash differs from that of the cluster's model. The router fetches the whole
+ *   model again, and keeps using its own until then.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
@@ -255,11 +267,17 @@ export const routerViewSchema = z.object({
   version: z.string(),
   protocolVersion: z.int().nullable(),
   position: positionSchema.nullable(),
-  /** Index of the router's list of controllers; 0 until the router has reported it. */
+  /** The index in the `position` of the router's list of controllers. It is 0 until the router has reported it. */
   endpointsIndex: z.int(),
-  /** Whether the router has the leader's newest change, or was up to date at its last heartbeat, unless the next is overdue. */
+  /**
+   * Whether the router is up to date. True if it has the leader's newest change, or if it was up to date at its last
+   * heartbeat and the next heartbeat is not overdue.
+   */
   inSync: z.boolean(),
-  /** Set while the hash of the router's model has not been compared with that of the cluster, or differs from it. */
+  /**
+   * `checking` while the hash of the router's model has not been compared with that of the cluster, and `differs` if
+   * the hashes differ.
+   */
   contents: z.enum(['checking', 'differs']).optional(),
   ...appliedByProgram,
   lastContactMs: z.number(),

@@ -25,13 +25,19 @@ export const progressSchema = z.object({
   lag: z.int(),
   /** Milliseconds since the last message from the member. Null if there was none since this leader was elected. */
   lastContactMs: z.number().nullable(),
-  /** Whether the leader is in contact with the member. For a second after an election, true even without an answer. */
+  /**
+   * Whether the leader is in contact with the member. For a second after an election, this is true even if the member
+   * has not answered.
+   */
   active: z.boolean(),
   /** Whether the member's disk is full, so that it stores no new commands. Older leaders do not report this. */
   full: z.boolean().optional(),
   /** Milliseconds since the member last acknowledged entries, or was last fully caught up. */
   stalledMs: z.number().optional(),
-  /** The highest normal value of `stalledMs`, given the timing and the disks of this cluster. If absent, assume 2,500. */
+  /**
+   * The highest value of `stalledMs` that is normal for the timing and the disks of this cluster. If absent, assume
+   * 2,500.
+   */
   stalledMsMax: z.number().optional(),
 });
 export type ProgressView = z.infer<typeof progressSchema>;
@@ -60,7 +66,7 @@ export const memberSchema = z.object({
 });
 export type Member = z.infer<typeof memberSchema>;
 
-/** A controller's share of the cluster's history, compared by a recovery. */
+/** A summary of the log and the model that a controller has. A recovery compares these summaries. */
 export const heldSchema = z.object({
   /** Term of the last entry of the log on disk. */
   lastTerm: z.int(),
@@ -76,7 +82,7 @@ export const heldSchema = z.object({
 });
 export type Held = z.infer<typeof heldSchema>;
 
-/** A member that fell silent, and the state of its log by its last status. */
+/** A member that has stopped publishing its status, and the state of its log in the last status. */
 export const silentMemberSchema = heldSchema.extend({ node: nodeIdSchema, heardAt: z.number() });
 export type SilentMember = z.infer<typeof silentMemberSchema>;
 
@@ -101,7 +107,7 @@ export type BackupStatus = z.infer<typeof backupStatusSchema>;
 export const nodeStatusSchema = z.object({
   v: messageVersionSchema,
   cluster: z.string(),
-  /** Created when the cluster was initialised; null on a blank controller. */
+  /** Id of the cluster, created when the cluster was initialised. Null on a blank controller. */
   clusterId: z.string().nullable(),
   node: nodeIdSchema,
   name: z.string(),
@@ -116,14 +122,14 @@ export const nodeStatusSchema = z.object({
   /** HTTP address for health and metrics, such as `127.0.0.1:4280`. Null if they are not served. */
   http: z.string().nullable().default(null),
   state: orNewer(nodeStateSchema),
-  /** Among healthy members, the one with the highest priority leads. */
+  /** Leadership priority. Among healthy members, the one with the highest priority leads. */
   priority: z.int().min(0).default(0),
   /** The value of `--bootstrap-expect`: the number of voters that form a new cluster. Null if it is not set. */
   bootstrapExpect: z.int().min(1).nullable().default(null),
-  /** Milliseconds since 1970. */
+  /** Time of this status, in milliseconds since 1970. */
   at: z.number(),
   startedAt: z.number(),
-  /** Increases with each status of this incarnation. */
+  /** Number of this status. It increases with each status of the same incarnation. */
   sequence: z.int(),
   position: positionSchema.nullable(),
   /**
@@ -131,7 +137,10 @@ export const nodeStatusSchema = z.object({
    * timeline that the recovery began.
    */
   logTimeline: timelineSchema.nullable().default(null),
-  /** The data that a recovery could use. Null unless this is a member, or a removed member that no recovery has left behind. */
+  /**
+   * Summary of the log and the model that a recovery could use. Null unless the controller is a member, or a removed
+   * member that no recovery has left behind.
+   */
   held: heldSchema.nullable().default(null),
   /** True if the data directory was found to be a copy during the current timeline. */
   copied: z.boolean().optional(),
@@ -149,16 +158,21 @@ export const nodeStatusSchema = z.object({
       commit: z.int(),
       applied: z.int(),
       configuration: configurationSchema,
-      /** Leader only. */
+      /** Replication state of each member. Only the leader reports it. */
       progress: z.array(progressSchema),
       transferringTo: z.string().nullable(),
-      /** Whether a leader is in contact with a quorum of voters, or a follower with a leader. */
+      /**
+       * On a leader, whether it is in contact with a quorum of voters. On a follower, whether it is in contact with a
+       * leader.
+       */
       hasQuorum: z.boolean(),
       /** If the member has lost entries and there is no leader, the controllers that must answer before it votes again. */
       waitsFor: z.array(z.string()).optional(),
-      /** Leader only: milliseconds for which entries have waited without any commit. */
+      /** Milliseconds for which entries have been waiting without any commit. Only the leader reports it. */
       stalledMs: z.number().optional(),
-      /** Leader only: the value of `stalledMs` at which writes count as failing. If absent, assume 1,000. */
+      /**
+       * The value of `stalledMs` at which writes count as failing. Only the leader reports it. If absent, assume 1,000.
+       */
       stalledMsMax: z.number().optional(),
     })
     .nullable(),
@@ -169,7 +183,7 @@ export const nodeStatusSchema = z.object({
   publishedIndex: z.int(),
   /** Numbers of online routers and of all known routers. The leader adds `rejecting` if any router rejects an entity. */
   routers: z.object({ online: z.int(), known: z.int(), rejecting: z.int().optional() }),
-  /** Counters since the start. Readers calculate rates from two statuses. */
+  /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */
   latency: z.object({
@@ -177,7 +191,7 @@ export const nodeStatusSchema = z.object({
     commitP99Ms: z.number().nullable(),
     syncP50Ms: z.number().nullable(),
     syncP99Ms: z.number().nullable(),
-    /** Duration of the slowest of the last three syncs and the sync in progress. Absent if it is below 100 ms. */
+    /** Duration of the slowest disk sync among the last three and the one in progress. Absent if it is below 100 ms. */
     slowSyncMs: z.number().optional(),
   }),
   storage: z

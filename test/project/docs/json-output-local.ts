@@ -29,7 +29,7 @@ export const demoSchema = z.union([
     type: z.literal('status'),
     at: z.number(),
     health: z.looseObject({ level: z.string(), sentence: z.string() }),
-    /** Null if no controller answered. */
+    /** Numbers of known, online and up-to-date routers. Null if no controller answered. */
     routers: z.object({ known: z.int(), online: z.int(), inSync: z.int() }).nullable(),
     controllers: z.array(nodeStatusSchema),
   }),
@@ -37,7 +37,7 @@ export const demoSchema = z.union([
 ]);
 
 export const demoStoppedSchema = z.object({
-  /** Number of processes that were ended. */
+  /** Number of processes that were stopped. */
   stopped: z.int(),
   dataDirectory: z.string(),
 });
@@ -48,7 +48,7 @@ export const exportSchema = z.object({
   cluster: z.string(),
   clusterId: z.string().nullable(),
   position: positionSchema,
-  /** ISO 8601. */
+  /** Time of the export, in ISO 8601 format. */
   exportedAt: z.string(),
   softwareVersion: z.string(),
   counts: countsSchema,
@@ -87,7 +87,7 @@ export const importSchema = z.object({
 });
 
 export const snapshotsSchema = z.object({
-  /** Newest first. */
+  /** The snapshots, newest first. */
   snapshots: z.array(snapshotViewSchema.extend({ node: z.string() })),
   /** Controllers that did not answer. */
   silent: z.array(z.object({ node: z.string(), reason: z.string() })),
@@ -108,7 +108,7 @@ export const snapshotFileSchema = z.object({
     meta: z.looseObject({
       clusterId: z.string(),
       position: positionSchema,
-      /** Timeline with which the log began. */
+      /** The timeline in which the Raft log began. */
       logTimeline: timelineSchema,
       term: z.int(),
       configuration: z.looseObject({ voters: z.array(z.string()), learners: z.array(z.string()) }),
@@ -143,7 +143,7 @@ export const logLevelSchema = z.object({
 export const deployPlanSchema = z.object({
   directory: z.string(),
   cluster: z.string(),
-  /** Empty for Kubernetes. `bundle` is null if the key of the controller is revoked. */
+  /** The hosts of the controllers. Empty for Kubernetes. `bundle` is null if the key of the controller is revoked. */
   hosts: z.array(z.object({ id: z.string(), address: z.string(), bundle: z.string().nullable() })),
   /** The file for `kubectl apply`. Null unless the plan is for Kubernetes. */
   manifests: z.string().nullable(),
@@ -211,7 +211,7 @@ export const resetSchema = z.object({
   warnings: z.array(z.string()),
   /** The text to type as confirmation. */
   confirmation: z.string(),
-  /** False with `--dry-run`. */
+  /** Whether the directory was reset. False with `--dry-run`. */
   reset: z.boolean(),
   /** The folder to which the previous contents were moved. */
   backup: z.string().nullable(),
@@ -220,16 +220,19 @@ export const resetSchema = z.object({
 export const bootstrapSchema = z.object({
   /** The controllers that wait to form a cluster. */
   controllers: z.array(z.string()),
-  /** Their evidence that a cluster with this name has existed before. */
+  /** Evidence, found by these controllers, that a cluster with this name has existed before. */
   signs: z.array(z.string()),
   /** The id of the new cluster; null with `--dry-run`. */
   clusterId: z.string().nullable(),
 });
 
 export const recoverSchema = z.object({
-  /** The survivor that continues the cluster. */
+  /** The surviving controller on which the cluster is recovered. */
   node: z.string(),
-  /** False with `--dry-run`. `position`, `lastIndex`, `uncommittedKept`, `removed` and `backup` are then null. */
+  /**
+   * Whether the cluster was recovered. False with `--dry-run`, in which case `position`, `lastIndex`,
+   * `uncommittedKept`, `removed` and `backup` are null.
+   */
   recovered: z.boolean(),
   survivors: z.array(
     z.object({
@@ -249,7 +252,7 @@ export const recoverSchema = z.object({
       entities: z.int().nullable(),
       /** Time of the last change to the model, in milliseconds since 1970. Null if it is unknown. */
       lastChangeAt: z.number().nullable(),
-      /** Number of committed entries that lie beyond the end of this log. */
+      /** Number of committed entries that are missing at the end of this controller's log. */
       lacks: z.int(),
     }),
   ),
@@ -264,7 +267,7 @@ export const recoverSchema = z.object({
   /** Number of entries that were kept although it is not known whether they were committed. */
   uncommittedKept: z.int().nullable(),
   removed: z.array(z.string()).nullable(),
-  /** Snapshot of the model before the recovery. */
+  /** Path of the snapshot of the model that was taken before the recovery. */
   backup: z.string().nullable(),
 });
 
@@ -288,9 +291,9 @@ export const routerEnrolSchema = z.object({ router: z.string(), publicKey: z.str
 export const routerRotateSchema = z.object({ router: z.string(), publicKey: z.string(), credsFile: z.string() });
 export const routersRetireSchema = z.object({
   router: z.string(),
-  /** False while a NATS server may lack the revocation. */
+  /** Whether the router was retired. False while a NATS server may not have the revocation yet. */
   retired: z.boolean(),
-  /** Null with `--keep-key`. */
+  /** The result of revoking the router's key. Null with `--keep-key`. */
   revocation: z.object(appliedFields).nullable(),
 });
 export const keyChecksSchema = z.object({ findings: z.array(findingSchema), mayRun: z.boolean() });
@@ -409,7 +412,7 @@ export const restoreFromSchema = z.object({
     position: positionSchema,
   }),
   entities: countsSchema,
-  /** Null with `--dry-run`. In that case, `position` is null too. */
+  /** Id of the restored cluster. Null with `--dry-run`, in which case `position` is null too. */
   clusterId: z.string().nullable(),
   position: positionSchema.nullable(),
   restored: z.boolean(),

@@ -21,7 +21,7 @@ export interface JsonOutput {
   readonly schema: z.ZodType;
   /** Name of the schema in this file, for finding the comments of its fields. */
   readonly source: string;
-  /** The command prints one document per line, as things happen. */
+  /** Set if the command prints a stream of documents, one per line. */
   readonly lines?: boolean;
   /** Schemas for outputs that differ when this flag is given. */
   readonly withFlag?: Readonly<Record<string, z.ZodType>>;
@@ -31,17 +31,17 @@ export interface JsonOutput {
 }
 
 const incidentsSchema = z.object({
-  /** Newest first. */
+  /** The incidents, newest first. */
   incidents: z.array(
     z.object({
       id: z.string(),
-      /** Such as `leader lost`. */
+      /** A short title, such as `leader lost`. */
       title: z.string(),
       /** A description of the chain of causes. */
       cause: z.string(),
-      /** Milliseconds since 1970. */
+      /** Start of the incident, in milliseconds since 1970. */
       startedAt: z.number(),
-      /** Null while the incident continues. */
+      /** End of the incident. Null while it is ongoing. */
       endedAt: z.number().nullable(),
       /** How long writes waited for a new leader; null if no leader has measured a wait. */
       writesWaitedMs: z.number().nullable(),
@@ -71,7 +71,7 @@ const statusSchema = z.object({
     /** The current problems, the most severe first. */
     reasons: z.array(
       z.object({
-        /** Stable name, e.g. `member-silent`. */
+        /** Stable name of the problem, such as `member-silent`. */
         code: z.string(),
         level: levelSchema,
         sentence: z.string(),
@@ -94,7 +94,7 @@ const statusSchema = z.object({
 });
 
 const membersSchema = z.object({
-  /** Null if no leader answers. In that case, `position` is null too. */
+  /** Id of the leader. Null if no leader answers, in which case `position` is null too. */
   leader: z.string().nullable(),
   position: positionSchema.nullable(),
   members: z.array(
@@ -113,7 +113,7 @@ const membersSchema = z.object({
       addedAt: z.number().nullable(),
     }),
   ),
-  /** Controllers that can be joined. */
+  /** Ids of blank controllers that can join the cluster. */
   blank: z.array(z.string()),
   /** Ids of removed members that have not joined again. */
   removed: z.array(z.string()),
@@ -155,7 +155,7 @@ const appliedFilesSchema = z.object({
       name: z.string(),
       /** The fields that change. `before` is absent for an added field, and `after` for a removed one. */
       fields: z.array(z.object({ field: z.string(), before: z.unknown().optional(), after: z.unknown().optional() })),
-      /** Number of routers whose own part of the model holds the entity, before the change or after it. */
+      /** Number of routers whose own part of the model contains the entity, before or after the change. */
       concerns: z.int(),
     }),
   ),
@@ -171,9 +171,9 @@ const differenceSchema = z.object({
   change: pastChangeSchema,
   fields: z.array(
     z.object({
-      /** `name`, `tags.KEY` or `spec.KEY`. */
+      /** The field that changed: `name`, `tags.KEY` or `spec.KEY`. */
       field: z.string(),
-      /** Absent if the field did not exist before the change. */
+      /** The value before the change. Absent if the field did not exist. */
       before: z.unknown(),
       after: z.unknown(),
     }),
@@ -183,7 +183,7 @@ const differenceSchema = z.object({
 const savedSnapshotSchema = z.object({
   /** The controller that wrote the snapshot. */
   node: z.string(),
-  /** Path on this machine. */
+  /** Path of the file on this machine. */
   path: z.string(),
   sizeBytes: z.number(),
   sha256: z.string(),
@@ -192,7 +192,7 @@ const savedSnapshotSchema = z.object({
 
 const snapshotSchema = z.object({
   node: z.string(),
-  /** Path on the controller. */
+  /** Path of the file on the controller. */
   path: z.string(),
   sizeBytes: z.number(),
   sha256: z.string(),
@@ -201,7 +201,7 @@ const snapshotSchema = z.object({
 
 const verifySchema = z.object({
   agree: z.boolean(),
-  /** The position at which the models were compared. Null if fewer than two members were compared. */
+  /** The position at which the models were compared. Null if the members reached no common position. */
   position: positionSchema.nullable(),
   groups: z.array(z.object({ sha256: z.string(), nodes: z.array(z.string()) })),
   agreeing: z.array(z.string()),
@@ -246,7 +246,7 @@ const watched = 'With `--watch`, the command prints one object per line.';
 
 const keyChecks = { 'dry-run': local.keyChecksSchema };
 
-/** Outputs by the words of the command. */
+/** The output of each command, keyed by the command's name. */
 export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   status: { schema: statusSchema, source: 'statusSchema', note: watched },
   members: { schema: membersSchema, source: 'membersSchema', note: watched },
