@@ -1,10 +1,10 @@
 /**
- * Ends processes and removes directories of a test, whether the test finishes, throws or is killed.
+ * Kills the processes and removes the directories of a test, whether the test finishes, throws or is killed.
  *
- * Every child and every temporary directory of this process is registered here. After an orderly end, they are killed and removed
- * on `exit`. For all other cases there is the watchdog: a small shell in its own session, which reads the same register from a
- * pipe. When this process is gone the pipe closes, and the watchdog cleans up. (Linux has PDEATHSIG for this, but the end of a
- * pipe works on every system.)
+ * Every child process and temporary directory of this process is registered here. On a normal exit, an `exit` handler
+ * cleans them up. All other cases are covered by the watchdog, a small shell script in its own session that receives
+ * the same registrations through a pipe. When this process dies, the pipe closes, and the watchdog cleans up. (Linux
+ * has PDEATHSIG for this, but a closed pipe works on every system.)
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -63,7 +63,9 @@ export function signalIfThere(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Whether the process is still running. A zombie, which has ended and waits to be collected, is not. */
+/**
+ * Whether the process is still running. A zombie, which has exited but has not been reaped, does not count as running.
+ */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -82,13 +84,13 @@ function isZombie(pid: number): boolean {
   }
 }
 
-/** Kills this process, or with a negative id the whole process group, when the test's process ends. */
+/** Registers a process to be killed when the test's process ends. A negative id registers a whole process group. */
 export function endWithUs(pid: number): void {
   pids.add(pid);
   tellWatchdog(`+ ${pid}`);
 }
 
-/** Call this when the process has ended, because its id may be reused. */
+/** Unregisters a process. Call this when it has ended, because its id may be reused. */
 export function hasEnded(pid: number): void {
   if (pids.delete(pid)) tellWatchdog(`- ${pid}`);
 }

@@ -1,4 +1,4 @@
-/** A test cluster as the test of a router sees it. */
+/** The interface of a test cluster, for use in the tests of a router. */
 import type { ApiClient } from '../api-client.js';
 import type { RouterOptions } from '../router/client-api.js';
 import type { EntityDraft } from '../schemas/model.js';
@@ -14,7 +14,7 @@ export interface ClusterOptions {
 }
 
 export interface SettleOptions {
-  /** Routers that the test has stopped, or not started yet. */
+  /** Ids of routers not to wait for, because the test has stopped them or has not started them yet. */
   readonly except?: readonly string[];
   /** Default: 30,000. */
   readonly timeoutMs?: number;
@@ -26,11 +26,15 @@ export interface Cluster {
   readonly servers: readonly string[];
   /** Reads and writes the model, such as `api.request('model.update', …)`. */
   readonly api: ApiClient;
-  /** Options for `connectRouter`. The same id always gets the same directory. {@link settled} waits for this router. */
+  /**
+   * Returns options for `connectRouter`. The same id always gets the same directory. From then on, {@link settled}
+   * waits for this router.
+   */
   routerOptions(id: string): Pick<RouterOptions, 'cluster' | 'id' | 'servers' | 'dataDirectory'>;
   /**
-   * Waits until the running controllers agree on a leader, and every router has applied, rejected or received the newest
-   * change. Returns their reports, with all standing rejections. After the timeout, the error names what was missing.
+   * Waits until the running controllers agree on a leader, and every router has applied, rejected or received the
+   * newest change. Returns the routers' reports, including all current rejections. If it times out, the error names the
+   * condition that was not met.
    */
   settled(options?: SettleOptions): Promise<Rollout>;
   /** Ends the leader with SIGKILL, and returns its id. It does not wait for the election. */
@@ -46,8 +50,11 @@ export interface Cluster {
   restore(file?: string): Promise<void>;
   /** Migrates a cluster that was started with `standalone` to Raft, which begins a new timeline. */
   migrate(): Promise<void>;
-  /** The log of a controller, over all its starts. */
+  /** Returns the log of a controller, across all its restarts. */
   logs(id: string): string;
-  /** Ends all processes, and removes their directories and those of the routers. May be called again. */
+  /**
+   * Stops all processes, and removes their directories and those of the routers. It is safe to call this more than
+   * once.
+   */
   close(): Promise<void>;
 }

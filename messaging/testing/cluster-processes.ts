@@ -24,7 +24,7 @@ export const agreeTimeoutMs = 30_000;
 const askEveryMs = 250;
 const lookEveryMs = 20;
 
-/** Checks that fail for a moment on a busy machine, during an election, or in a cluster that has only just begun. */
+/** Checks that can fail temporarily on a busy machine, during an election, or in a newly formed cluster. */
 const transientChecks = [
   'candidate-reachable',
   'candidate-clock',
@@ -43,14 +43,14 @@ const transientChecks = [
   'rollback-understood',
 ];
 
-/** Whether this check is the first one that has refused an operation. */
+/** Whether the error refuses an operation, and `check` is the first check that failed. */
 export function isRefusedBy(error: unknown, check: string): boolean {
   if (!(error instanceof QuorateError)) return false;
   const findings = findingSchema.array().safeParse(error.details?.['findings']).data;
   return findings?.find(({ outcome }) => outcome === 'fail')?.check === check;
 }
 
-/** Starts a workflow, and repeats that while a transient check refuses it. */
+/** Starts a workflow, and retries while a transient check refuses it. */
 export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {
   const deadline = performance.now() + operationTimeoutMs;
   for (;;) {
@@ -82,7 +82,7 @@ export class ClusterProcesses {
     this.api.watchStatus((status) => this.#heard.set(status.node, status));
   }
 
-  /** Starts the controllers, and waits until they have begun one cluster. Any of them may lead. */
+  /** Starts the controllers, and waits until they have formed a cluster. Any of them may become the leader. */
   async bootstrap(controllers: number): Promise<void> {
     const ids = Array.from({ length: controllers }, (_, index) => `n${index + 1}`);
     if (this.options.standalone === true) {
@@ -91,19 +91,20 @@ export class ClusterProcesses {
       return;
     }
     const isAlone = controllers === 1 && this.options.founding !== true;
-    // The first release knows no other way.
+    // `launch.main` may be the first release, which can form a cluster only by joining controllers one by one.
     const joined = this.options.joined === true || this.options.launch?.main !== undefined || isAlone;
     if (joined) return this.#joinOneByOne(ids);
     await this.startFounders(ids);
     await this.untilMembers(ids);
   }
 
-  /** Starts controllers that begin one cluster together. Resolves before they have a leader. */
+  /** Starts controllers that form a cluster with `--bootstrap-expect`. Does not wait for a leader. */
   async startFounders(ids: readonly string[]): Promise<void> {
     const expect = ['--bootstrap-expect', String(ids.length)];
     const [always, once] = this.options.founding === true ? [expect, []] : [[], expect];
     await Promise.all(ids.map((id) => this.startController(id, always, once)));
-    // Saves the seconds for which the first founder would listen for routers. It is refused if the cluster has begun.
+    // This request skips the seconds for which the first controller would listen for routers of an earlier cluster. It
+    // is refused if the cluster has already formed, which is harmless.
     const [first = ''] = ids;
     await this.untilHeard(first, ({ state }) => state !== 'starting', 'start');
     await this.api.request('cluster.bootstrap', {}, { node: first }).catch(() => undefined);
@@ -143,7 +144,10 @@ export class ClusterProcesses {
     return controller;
   }
 
-  /** `once`: not for a later start, at which a controller that has lost its directory would join by itself. */
+  /**
+   * The arguments in `once` are used only for this start. At a restart, they would make a controller that has lost its
+   * directory join automatically.
+   */
   startController(id: string, more: readonly string[], once: readonly string[] = []): Promise<Managed> {
     return this.#start(this.#controllers, 'node', id, [...(this.options.nodeArguments ?? []), ...more], once);
   }
@@ -193,7 +197,8 @@ export class ClusterProcesses {
     if (this.#process(id).isRunning()) await this.stop(id);
     const managed = this.#controllers.get(id) ?? this.router(id);
     managed.launch = launch ?? managed.launch;
-    // The clock of the previous process may have been ahead, so its status could pass for one of the next.
+    // Forget the last status. The clock of the previous process may have been ahead, so its status could be mistaken
+    // for one of the new process.
     this.#heard.delete(id);
     await managed.start();
   }
@@ -217,7 +222,7 @@ export class ClusterProcesses {
     return met.statuses;
   }
 
-  /** Like `waitUntil`, but asks the members meanwhile, because they publish a new index only once a second. */
+  /** Like `waitUntil`, but also polls the members, because they publish a new index only once a second. */
   protected async askUntil(
     condition: (statuses: Statuses) => boolean,
     what: string,
@@ -231,8 +236,9 @@ export class ClusterProcesses {
   }
 
   /**
+   * Waits until the controller's status satisfies `condition`.
    * @param what completes the sentence "n1 did not …"
-   * @throws QuorateError `process-ended` | `timeout`, with the end of the controller's log
+   * @throws QuorateError `process-ended` or `timeout`, with the end of the controller's log
    */
   async untilHeard(id: string, condition: (status: NodeStatus) => boolean, what: string): Promise<void> {
     const running = this.#process(id);

@@ -1,4 +1,4 @@
-/** What the test of a router can do to its cluster. `cluster-api.ts` describes each method. */
+/** Implements the test cluster for the tests of a router. `cluster-api.ts` describes each method. */
 import { createHash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -48,7 +48,8 @@ export class LocalCluster implements Cluster {
 
   async settled({ except = [], timeoutMs = agreeTimeoutMs }: SettleOptions = {}): Promise<Rollout> {
     const awaited = [...this.#routers].filter((id) => !except.includes(id));
-    // A status is published once a second, so the last one may still name a leader that was killed.
+    // First wait until a leader answers a request. Statuses are published once a second, so the last ones may still
+    // name a leader that was killed.
     await eventually(() => this.api.request('routers.rollout', { allRejections: true }), {
       what: 'a leader',
       timeoutMs,
@@ -99,7 +100,7 @@ export class LocalCluster implements Cluster {
         const chunk = { offset, data: bytes.subarray(offset, offset + uploadChunkBytesMax).toString('base64') };
         ({ state, receivedBytes: offset } = await this.api.request('restore.stage', { ...staged, chunk }));
       }
-      // The checks of the workflow say what is wrong with a file that failed.
+      // Continue after a failure too, because the checks of the workflow then report what is wrong with the file.
       return state === 'ready' || state === 'failed';
     };
     await eventually(send, { what: `the leader to read ${file}` });

@@ -1,7 +1,7 @@
 /**
- * `quorate/testing`: a real cluster for the tests of a router, with any test runner. It runs nats-server and the controllers of
- * this package as processes on free loopback ports. Processes and directories end with `close`, and at the latest with the
- * test's process, even if that is killed.
+ * `quorate/testing` provides a real cluster for the tests of a router, with any test runner. It runs nats-server and
+ * the controllers of this package as processes on free loopback ports. Processes and directories are cleaned up by
+ * `close`, or at the latest when the test's process ends, even if it is killed.
  */
 import { QuorateError } from '../errors.js';
 import { openConnection } from '../nats/connection.js';
@@ -18,8 +18,9 @@ export type { Cluster, ClusterOptions, SettleOptions } from './cluster-api.js';
 const controllersMax = 9;
 
 /**
- * Resolves when the controllers accept writes and hold `model`.
- * @throws QuorateError `invalid-config`, `program-missing` without a nats-server, or the refusal of an entity
+ * Starts a cluster. Resolves when the controllers accept writes, and have created the entities in `model`.
+ * @throws QuorateError `invalid-config`, `program-missing` if there is no nats-server, or the error for a rejected
+ * entity
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const { standalone = false, controllers = standalone ? 1 : 3, model = [] } = options;

@@ -8,23 +8,26 @@ export interface LaunchOptions {
   readonly controllers?: number;
   /** Starts only n1, as a standalone controller. */
   readonly standalone?: boolean;
-  /** Only n1 begins the cluster, leads it, and the others are joined one by one. Takes twice as long. */
+  /** If true, n1 bootstraps and leads the cluster, and the others are joined one by one. This takes twice as long. */
   readonly joined?: boolean;
-  /** A single controller gets `--bootstrap-expect 1` at every start, instead of `--bootstrap`. */
+  /**
+   * If true, controllers get `--bootstrap-expect` at every start, and a single controller gets it instead of
+   * `--bootstrap`.
+   */
   readonly founding?: boolean;
   /** Number of routers, named r1, r2, …; default 0. */
   readonly routers?: number;
   /** Address of running NATS servers, separated by commas. Default: a new server, which is stopped with the cluster. */
   readonly natsUrl?: string;
-  /** Value of `--nats` for a controller or router that uses another address. */
+  /** Returns the value of `--nats` for a controller or router, if they do not all use the same address. */
   readonly natsUrlOf?: (id: string) => string;
   /** Configuration of the server that is started. */
   readonly natsConfig?: string;
-  /** Default `test`. */
+  /** Name of the cluster. Default: `test`. */
   readonly name?: string;
   /** The operator in whose name requests are made. Default `test`. */
   readonly operator?: string;
-  /** Time limit of a request that names none. Default: that of the API client. */
+  /** Timeout of requests that do not set their own. Default: that of the API client. */
   readonly requestTimeoutMs?: number;
   /** Data directory of a controller or router. Default: a temporary directory for each. */
   readonly directoryOf?: (id: string) => string;
@@ -36,7 +39,7 @@ export interface LaunchOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Program and environment for the first start of controllers and routers. */
   readonly launch?: Launch;
-  /** Starts `quorate` with these arguments, in the place of `env` and `launch`. */
+  /** Custom function that starts `quorate` with the given arguments. If it is set, `env` and `launch` are ignored. */
   readonly start?: (id: string, args: readonly string[]) => Promise<RunningProcess>;
 }
 
@@ -44,9 +47,9 @@ export interface LaunchOptions {
 export interface Launch {
   /** Added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Program of another build. */
+  /** Path of the main script of another build. */
   readonly main?: string;
-  /** A file or pipe for its log. */
+  /** A file or pipe that receives the log of the process. */
   readonly stderrTo?: string;
 }
 
@@ -62,7 +65,7 @@ export interface TestProcess {
 }
 
 export interface Managed extends TestProcess {
-  /** `once`: arguments for this start, and for no later one. */
+  /** Starts the process. The arguments in `once` are used only for this start. */
   start(once?: readonly string[]): Promise<void>;
   launch: Launch;
   /** When the current process was started, in milliseconds since 1970. */

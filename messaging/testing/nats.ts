@@ -13,13 +13,13 @@ export interface NatsServerOptions {
    * (HOST:PORT) is the address that the others pass on to clients.
    */
   readonly cluster?: { readonly name: string; readonly routes: readonly string[]; readonly advertise?: string };
-  /** Default 0: any free port. */
+  /** Port for clients. Default: any free port. */
   readonly port?: number;
   /** Port for the routes of a NATS cluster. Default: any free port. */
   readonly clusterPort?: number;
   /** Path of nats-server. */
   readonly program: string;
-  /** For the server's configuration file. Default: a temporary directory. */
+  /** Directory for the server's configuration file. Default: a temporary directory. */
   readonly directory?: string;
   /** Starts the process. Default: {@link startProcess}. */
   readonly start?: (program: string, args: readonly string[]) => Promise<RunningProcess>;
@@ -43,7 +43,7 @@ export interface NatsServer {
   kill(signal?: NodeJS.Signals): Promise<ExitStatus>;
   /** Restarts the server on the same port, optionally with another configuration. */
   restart(config?: string): Promise<void>;
-  /** Has the running server read another configuration, as `nats-server --signal reload` does. */
+  /** Makes the running server load another configuration, as `nats-server --signal reload` does. */
   reload(config: string): void;
   /** Suspends the server: connections stay open, but nothing is delivered. */
   pause(): void;
@@ -79,7 +79,10 @@ function configurationOf(directory: string, options: NatsServerOptions, port: nu
   ].join('\n');
 }
 
-/** The server writes this file, named after its process id, as soon as it listens. */
+/**
+ * Reads the server's ports from a file that is named after its process id. The server writes that file as soon as it
+ * listens.
+ */
 function readPorts(directory: string, pid: number): Ports | undefined {
   const file = readdirSync(directory).find((name) => name.endsWith(`_${pid}.ports`));
   return file === undefined ? undefined : (JSON.parse(readFileSync(path.join(directory, file), 'utf8')) as Ports);

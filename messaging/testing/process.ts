@@ -1,4 +1,7 @@
-/** Runs real processes for tests and the demo, which can watch, stop, kill and pause them. They end with this process. */
+/**
+ * Runs child processes for tests and the demo, with handles to watch, stop, kill and pause them. They are killed when
+ * this process ends.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -14,13 +17,16 @@ export interface ProcessOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Text for standard input. Default: empty. */
   readonly input?: string;
-  /** A file or pipe for standard error, which the handle then does not show. */
+  /** A file or pipe that receives standard error. The handle's `stderr()` is then empty. */
   readonly stderrTo?: string | undefined;
-  /** Both outputs are appended to this file, and the handle shows them as standard output. Default: temporary files. */
+  /**
+   * Standard output and standard error are both appended to this file, and the handle's `stdout()` returns both.
+   * Default: temporary files.
+   */
   readonly logFile?: string;
   /** Starts a new session, so that Ctrl-C in the terminal does not reach the process. */
   readonly detached?: boolean;
-  /** The process continues after this one has ended. */
+  /** If true, the child process keeps running after this process has ended. */
   readonly keep?: boolean;
 }
 
@@ -67,20 +73,21 @@ export function tailOf(text: string): string {
 
 const lastLinesMax = 20;
 
-/** The remedy of an error that the log of the process explains. */
+/** Returns the last lines of the process's log, worded as the remedy of an error. */
 export function seeLog({ logFile, logs }: RunningProcess): string {
   const lines = tailOf(logs()).trimEnd().split('\n').slice(-lastLinesMax);
   return `Its log${logFile === undefined ? '' : `, ${logFile},`} ends with:\n${lines.join('\n')}`;
 }
 
-/** Resolves when the process has ended, with a sentence that says how. */
+/** Resolves when the process has ended, with a sentence that gives its exit code or signal. */
 export async function endOf({ name, exited }: RunningProcess): Promise<string> {
   const { code, signal } = await exited;
   return `${name} ended ${signal === null ? `with exit code ${code}` : `by ${signal}`}`;
 }
 
 function environmentWith(changes: ProcessOptions['env'] = {}): NodeJS.ProcessEnv {
-  // Controllers choose their HTTP port from a small range meant for operators, so it is off unless a test asks for it.
+  // Turn HTTP off unless a test asks for it, because controllers choose their HTTP port from a small range that is
+  // meant for operators.
   const all = { QUORATE_HTTP: 'off', ...process.env, ...changes };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
@@ -119,7 +126,7 @@ function spawnIntoFiles(
       env: environmentWith(options.env),
       stdio: [input, files[0], files[1]],
     });
-    child.stdin?.on('error', () => {}); // it may end without reading
+    child.stdin?.on('error', () => {}); // The child may exit without reading its input.
     child.stdin?.end(options.input);
     return child;
   } finally {
@@ -127,13 +134,19 @@ function spawnIntoFiles(
   }
 }
 
-/** For {@link ProcessOptions.env}: removes the user's own settings of Quorate, which may name a real cluster. */
+/**
+ * Returns a value for {@link ProcessOptions.env} that removes the user's own Quorate and NATS variables, because they
+ * may point to a real cluster.
+ */
 export function withoutOwnSettings(): Readonly<Record<string, undefined>> {
   const names = Object.keys(process.env).filter((name) => name.startsWith('QUORATE_') || name.startsWith('NATS_'));
   return Object.fromEntries(names.map((name) => [name, undefined]));
 }
 
-/** Starts a program. The caller waits until it is ready, by {@link RunningProcess.waitForLog} or a request. */
+/**
+ * Starts a program, but does not wait until it is ready. The caller does that with {@link RunningProcess.waitForLog} or
+ * a request.
+ */
 export async function startProcess(
   command: string,
   args: readonly string[],
@@ -182,7 +195,7 @@ function handleOf(
     signal,
     waitForExit,
     async stop(timeoutMs = stopTimeoutMs) {
-      signal('SIGCONT'); // a paused process would not notice that it is to end
+      signal('SIGCONT'); // A paused process would not handle SIGTERM.
       signal('SIGTERM');
       return await waitForExit(timeoutMs).catch(() => {
         signal('SIGKILL');
@@ -218,7 +231,10 @@ function handleOf(
 
 const stopAttemptsMax = 5_000;
 
-/** A signal stops the threads of a process one after the other, and the last ones could still answer a message. */
+/**
+ * Blocks until all threads of the process have stopped. SIGSTOP stops them one after the other, and the last ones could
+ * still answer a message.
+ */
 function waitUntilStopped(pid: number): void {
   const tasks = `/proc/${pid}/task`;
   if (!existsSync(tasks)) return;
@@ -230,7 +246,10 @@ function waitUntilStopped(pid: number): void {
   throw new Error(`process ${pid} was sent SIGSTOP and goes on`);
 }
 
-/** The state follows the program's name, which is in parentheses and may contain anything. */
+/**
+ * Reads the state of a thread from its `stat` file. The state follows the program's name, which is in parentheses and
+ * may contain any character.
+ */
 function isStopped(stat: string): boolean {
   try {
     const text = readFileSync(stat, 'utf8');

@@ -4,14 +4,16 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { QuorateError } from '../errors.js';
 
-/** This file runs as `dist/messaging/testing/programs.js`. */
+/** The root folder of the package, given that this file runs as `dist/messaging/testing/programs.js`. */
 const packageRoot = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** The command `quorate` as it is installed. */
 export const quorateMain = join(packageRoot, 'dist', 'packed', 'quorate.js');
 
 /**
- * @param root the package's folder. The packed program passes it, because this file lies elsewhere there.
+ * Returns the path of nats-server.
+ * @param root the package's folder. The packed program passes it, because this code has a different location in the
+ * bundle.
  * @throws QuorateError `program-missing`
  */
 export function findNatsServer(env: NodeJS.ProcessEnv, root = packageRoot): string {

@@ -1,4 +1,7 @@
-/** Waits for conditions, never for durations, so that a slow machine makes tests slower but not red. */
+/**
+ * Helpers that wait for conditions instead of fixed durations, so that a slow machine makes tests slower but does not
+ * fail them.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
@@ -7,7 +10,10 @@ export interface EventuallyOptions<T> {
   readonly what: string;
   /** Default 30,000. */
   readonly timeoutMs?: number;
-  /** By default it grows with the wait, faster for a condition that returns a promise, because that asks another process. */
+  /**
+   * Pause between two checks. By default it grows over time. It grows faster if the condition returns a promise,
+   * because such a condition queries another process.
+   */
   readonly intervalMs?: number;
   /** Part of the last value to show after a timeout. Default: the whole value. */
   readonly show?: (last: T) => unknown;

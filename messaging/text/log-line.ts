@@ -10,14 +10,14 @@ export interface LogEntry {
   readonly at: number;
   readonly level: LogLevel;
   readonly message: string;
-  /** Fields that identify the writer; text for a terminal leaves them out. */
+  /** Fields that identify the process that logs. The text formats omit them. */
   readonly by: LogFields;
   readonly fields: LogFields;
 }
 
 export type LogFormat = 'json' | 'text' | 'coloured';
 
-/** One line with its line break, whatever the message and the fields contain. */
+/** Formats an entry as exactly one line, with a trailing line break, whatever the message and the fields contain. */
 export function logLine({ at, level, message, by, fields }: LogEntry, format: LogFormat): string {
   const time = new Date(at).toISOString();
   if (format === 'json')
@@ -49,13 +49,13 @@ const fieldText = (value: unknown): string => (typeof value === 'string' ? value
 const hidden = '[hidden]';
 const secretNames = 'pass|password|token|seed|secret|nkeySeed|jwt|auth_token';
 const secretName = new RegExp(`^(?:${secretNames})$`, 'i');
-/** A name in camel case that ends with that of a secret, such as `authToken`. */
+/** Matches a camel-case name that ends with the name of a secret, such as `authToken`. */
 const secretEnding = /[a-z](?:Pass|Password|Token|Seed|Secret|Jwt)$/;
 /** Also matches the end of a longer name, such as `QUORATE_PASSWORD`. */
 const secretWord = `(?<![a-z0-9])(?:${secretNames})`;
 const quotedText = '"(?:[^"\\\\]|\\\\.)*"';
 
-/** Each pattern with its replacement. */
+/** Patterns that match secrets, each with its replacement. */
 const secrets: readonly (readonly [RegExp, string])[] = [
   // `SU…`, `SA…`, …: a seed in base 32, 58 characters in all.
   [/\bS[ACNOUX][A-Z2-7]{56}\b/g, hidden],
@@ -66,17 +66,19 @@ const secrets: readonly (readonly [RegExp, string])[] = [
   // A user and a password before a host and its port: the password may contain a slash, and the scheme may be missing.
   [/(?<![\w.-])[\w.-]{1,64}:(?!\/\/)\S{1,256}@(?=[\w.-]+:\d)/g, `${hidden}@`],
   [/(:\/\/)[\w.-]{1,64}:(?!\d+\/)[^\s@]{1,256}@/g, `$1${hidden}@`],
-  // As in JSON, in the configuration of nats-server, and in the objects that Node.js prints.
+  // A quoted value after a secret's name, as in JSON, in the configuration of nats-server, and in the objects that
+  // Node.js prints.
   [new RegExp(`(${secretWord}"?: *)(?:${quotedText}|'[^']*')`, 'gi'), `$1"${hidden}"`],
-  // Without quotes, a single word is a value, and several words are the rest of a sentence.
+  // An unquoted value after a secret's name. It is hidden only if it is a single word, because several words are more
+  // likely the rest of a sentence.
   [new RegExp(`(${secretWord}: +)[^\\s"',}]+(?= *(?:[,}\\n]|$))`, 'gi'), `$1${hidden}`],
   [new RegExp(`(${secretWord}=)(?:${quotedText}|'[^']*'|\\S+)`, 'gi'), `$1${hidden}`],
 ];
 
 /**
- * Removes secrets from one value before it is serialised, so that a replacement cannot break the JSON: NKey seeds, JWTs,
- * enrolment tokens, private keys, credentials in addresses, and values under the name of a secret. Our code logs none of them; this catches those in a
- * library's error, or in a mistake of ours.
+ * Removes secrets from one value: NKey seeds, JWTs, enrolment tokens, private keys, credentials in addresses, and
+ * values under the name of a secret. This happens before the value is serialised, so that a replacement cannot break
+ * the JSON. Quorate does not log secrets on purpose, but they may appear in a library's error or by mistake.
  */
 function hideSecrets(key: string, value: unknown): unknown {
   if (value !== undefined && value !== null && secretName.test(key)) return hidden;

@@ -5,7 +5,7 @@
 import { write } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Bound on the lines that wait for a slow reader. */
+/** Maximum number of characters that are buffered for a slow reader. */
 export const waitingCharactersMax = 8 << 20;
 /** Pause before the next write to a full pipe. */
 const fullPipeWaitMs = 20;
@@ -22,7 +22,7 @@ export class LogOutput {
   #reported = 0;
   #writing: Promise<void> | undefined;
   #isInSystemCall = false;
-  /** Whether a failed write has left the beginning of a line in the log. */
+  /** Whether a failed write has left a partial line in the log. */
   #isTorn = false;
 
   constructor(descriptor: number) {

@@ -1,10 +1,15 @@
-/** Finds out whether a folder could be created and written to, so that a dry run refuses what the real run would. */
+/**
+ * Checks whether a folder could be created and written to, so that a dry run fails in the same cases as the real run.
+ */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { QuorateError } from '../errors.js';
 import { reasonOf } from './text-file.js';
 
-/** `flag`: the one that names the folder. @throws QuorateError `invalid-config` */
+/**
+ * @param flag the command-line flag that names the folder
+ * @throws QuorateError `invalid-config`
+ */
 export function refuseUnwritable(folder: string, flag: string): void {
   let nearest = resolve(folder);
   while (!existsSync(nearest)) nearest = dirname(nearest);

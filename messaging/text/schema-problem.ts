@@ -1,14 +1,21 @@
-/** Says in plain English why a value does not fit its schema. The messages of zod are written for programmers. */
+/**
+ * Explains in plain English why a value does not match its schema, because zod's own messages are written for
+ * programmers.
+ */
 import type * as z from 'zod';
 import { formatCount, plural } from './words.js';
 
 /**
- * Options for `safeParse` wherever a person reads the failure. Each message continues a sentence that begins with the field. A
- * message that the schema gives itself comes first. `z.config` would also change the messages of programs that use this package.
+ * Options for `safeParse` wherever a person reads the failure. Each message continues a sentence that begins with the
+ * name of the field. A message that the schema itself defines takes precedence. These options are not set globally with
+ * `z.config`, because that would also change the messages of programs that use this package.
  */
 export const plainWords = { error: messageOf };
 
-/** `spec.cost: must be a number`. `whole` names the value if no single field is wrong. */
+/**
+ * Describes the first issue, such as `spec.cost: must be a number`. `whole` names the value if the issue is not about a
+ * single field.
+ */
 export function firstProblem({ issues: [issue] }: z.ZodError, whole: string): string {
   return `${issue?.path.map(String).join('.') || whole}: ${issue?.message ?? 'is not valid'}`;
 }
@@ -24,7 +31,9 @@ const typeWords: Readonly<Record<string, string>> = {
   record: 'a map of keys and values',
 };
 
-/** The key comes from the sender, and the refusal has to fit into an answer. */
+/**
+ * An unknown key is truncated to this length, because the sender chooses it, and the error must fit into the answer.
+ */
 const shownKeyLengthMax = 64;
 
 function messageOf(issue: z.core.$ZodRawIssue): string {

@@ -1,4 +1,4 @@
-/** Characters that a terminal would obey or hide instead of showing them. */
+/** Characters that a terminal would interpret or hide instead of showing them. */
 const invisible = /[\p{Cc}\p{Cf}\u2028\u2029]/u;
 
 /** Quotes a word for a shell, so that commands in messages can be pasted whatever a name or a path contains. */
@@ -12,8 +12,8 @@ export function shellWord(word: string): string {
 }
 
 /**
- * The end of a command: its operands, and then `options`, each of which begins with a space. An operand that begins with a hyphen
- * would be read as an option, so the options then come first, followed by `--`.
+ * Formats the end of a command: its operands, and then `options`, each of which begins with a space. An operand that
+ * begins with a hyphen would be read as an option, so in that case the options come first, followed by `--`.
  */
 export function shellOperands(operands: string | readonly string[], options = ''): string {
   const words = [operands].flat();

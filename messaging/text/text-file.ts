@@ -8,7 +8,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { type ErrorCode, QuorateError } from '../errors.js';
 
 export interface TextFileOptions {
-  /** How messages describe the file, before its path. */
+  /** A description of the file, which error messages put before its path. */
   readonly what?: string;
   /** Remedy for a file that cannot be opened. */
   readonly remedy?: string;
@@ -16,7 +16,7 @@ export interface TextFileOptions {
   readonly bytesMax?: number;
 }
 
-/** Largest file that a process can hold as one text: a model of about 1,500,000 entities as JSON. */
+/** The largest file that a process can hold as one string. This is a model of about 1,500,000 entities as JSON. */
 const bytesMaxDefault = 500 * 1024 * 1024;
 
 /** @throws QuorateError (`invalid-config` unless `code` is given) with the file, the problem and the remedy. */

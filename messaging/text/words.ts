@@ -47,7 +47,7 @@ export function byText(a: string, b: string): number {
   counting ??= new Intl.Collator('en', { numeric: true });
   return counting.compare(a, b) || (a < b ? -1 : a > b ? 1 : 0);
 }
-/** Created on first use, because that takes a hundredth of a second. */
+/** Created on first use, because creating it takes about 10 ms. */
 let counting: Intl.Collator | undefined;
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3` */
