@@ -1,6 +1,7 @@
 /**
- * Sends the writes that a program makes in the same moment as one message, because a message costs client, NATS server and
- * leader more than a write in it. A write never waits for company, and requests leave in the order in which they were made.
+ * Combines the writes that a program makes in the same tick into one NATS message. Handling a message costs the client,
+ * the NATS server and the leader more than handling a write inside it. A write is never delayed to fill a batch, and
+ * requests are sent in the order in which they were made.
  */
 import { isRetryable, QuorateError, validate, wireErrorSchema } from './errors.js';
 import { protocolVersion } from './protocol.js';
@@ -21,7 +22,10 @@ interface Gathered {
   readonly reject: (error: unknown) => void;
 }
 
-/** Characters of the requests in one batch; far below `max_payload` of any NATS server that Quorate accepts. */
+/**
+ * Maximum total length of the requests in one batch, in characters. It is far below the smallest `max_payload` that
+ * Quorate accepts for a NATS server.
+ */
 const batchLengthMax = 64 * 1024;
 
 export class Batches {
@@ -35,7 +39,7 @@ export class Batches {
     this.#sendOne = sendOne;
   }
 
-  /** Resolves to the result of the request, or rejects with its refusal. */
+  /** Resolves to the result of the request, or rejects with its error. */
   send(attempt: Attempt): Promise<unknown> {
     if (!this.#fits(attempt)) this.#flush();
     if (!this.#isUnderstood || !isBatched(attempt.verb)) return this.#sendOne(attempt);
@@ -44,7 +48,7 @@ export class Batches {
     return new Promise((resolve, reject) => this.#gathered.push({ attempt, resolve, reject }));
   }
 
-  /** Another controller leads, which may be of a newer version. */
+  /** Enables batching again after a leader change, because the new leader may run a version that supports batches. */
   leaderChanged(): void {
     this.#isUnderstood = true;
   }
@@ -68,7 +72,10 @@ export class Batches {
       .catch((error: unknown) => this.#failed(batch, error));
   }
 
-  /** After a final refusal of the whole batch the requests go alone, because older controllers refuse every batch as invalid. */
+  /**
+   * Handles the failure of a whole batch. After an error that is not retryable, each request is sent separately,
+   * because older controllers reject every batch as invalid.
+   */
   #failed(batch: readonly Gathered[], error: unknown): void {
     if (isRetryable(error)) {
       for (const { reject } of batch) reject(error);

@@ -1,6 +1,6 @@
 /**
- * The controllers' API as a typed client. Requests are addressed to the leader by subject and retried under one request id, so
- * that a repeated change is made once.
+ * A typed client for the controllers' API. Requests reach the leader through a subject that only the leader subscribes
+ * to. Every retry uses the same request id, so a repeated change is applied only once.
  */
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
@@ -28,18 +28,21 @@ import { subjectsOf, subjectToken } from './subjects.js';
 export interface ApiClientOptions {
   readonly connection: NatsConnection;
   readonly cluster: string;
-  /** Name of the operator or client: a token of the subject, which NATS permissions bind. */
+  /** Name of the operator or client. It is a token of the request's subject, so NATS permissions can enforce it. */
   readonly from: string;
   /** User and machine of this client, kept in the records of the operations that it starts, e.g. `olga@ops1`. */
   readonly origin?: string;
   /**
-   * Total time for a request and its retries. Verbs that take long (the checks of a workflow may read the whole model) may exceed
-   * it once a controller works on them. Default 10,000.
+   * Total time for a request and its retries. Default: 10,000. A verb marked `takesLong` may exceed it once a
+   * controller has started the work, because the checks of a workflow may read the whole model.
    */
   readonly timeoutMs?: number;
 }
 
-/** A NATS connection that the caller made, with any version of the client library. The API client uses only these members. */
+/**
+ * A NATS connection that the caller created, with any version of the client library. It lists only the methods that the
+ * API client uses.
+ */
 export interface ForeignConnection {
   request(subject: string, payload?: string, options?: { timeout: number }): Promise<ForeignMessage>;
   requestMany(subject: string, payload?: string, options?: { maxWait: number }): Promise<AsyncIterable<ForeignMessage>>;
@@ -59,13 +62,16 @@ export interface RequestOptions {
   /** Id of the controller to ask, for verbs about one controller. */
   readonly node?: string;
   readonly timeoutMs?: number;
-  /** Time after which a request without an answer is sent again. Give more than the default if many requests wait at a time. */
+  /** Timeout of one attempt, after which the request is sent again. Raise it if many requests are in flight at once. */
   readonly attemptMs?: number;
   /** Id to reuse when the caller repeats an earlier request. Default: a new id. */
   readonly requestId?: string;
-  /** False: makes one attempt only, and fails with its error. */
+  /** If false, the client makes only one attempt, and fails with the error of that attempt. */
   readonly retry?: boolean;
-  /** For a later change of one command, numbered with `nthRequestId`: the id of the first. Undo treats them as one. */
+  /**
+   * For a command that makes several changes (numbered with `nthRequestId`), the request id of the first change. Undo
+   * treats these changes as one.
+   */
   readonly partOf?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
@@ -74,7 +80,10 @@ export interface RequestOptions {
 }
 
 export interface ApiClient {
-  /** @throws QuorateError the controller's refusal, or `timeout` / `no-responders` / `nats-unreachable`. */
+  /**
+   * Sends a request, and retries it after retryable errors.
+   * @throws QuorateError the controller's error, or `timeout`, `no-responders` or `nats-unreachable`
+   */
   request<V extends ApiVerb>(verb: V, params: ApiParams<V>, options?: RequestOptions): Promise<ApiResult<V>>;
   /** Calls `handler` with each status that a controller publishes. Returns a function that ends the watch. */
   watchStatus(handler: (status: NodeStatus) => void): () => void;
@@ -82,37 +91,45 @@ export interface ApiClient {
   watchEvents(handler: (event: QuorateEvent) => void, filter?: string): () => void;
   watchOperations(handler: (operation: OperationView) => void): () => void;
   /**
-   * Asks every controller for its status and gathers the answers for `waitMs`. `heard` is called with each answer as it arrives.
+   * Asks every controller for its status, and collects the answers for `waitMs`. Calls `heard` with each answer as it
+   * arrives.
    */
   collectStatus(waitMs: number, heard?: (status: NodeStatus) => void): Promise<NodeStatus[]>;
-  /** Messages that did not satisfy their schema, counted since the client was made. */
+  /** Returns the number of messages that failed validation since the client was created. */
   readonly undecodable: () => number;
 }
 
 const defaultTimeoutMs = 10_000;
-/** Time for one attempt. An attempt may wait for a leader that has just died, so it is shorter than the request's timeout. */
+/**
+ * Timeout of one attempt. It is shorter than the request's timeout, because the attempt may have gone to a leader that
+ * has just died.
+ */
 const attemptTimeoutMs = 2_500;
 /**
- * Timeout of the first attempt to change the model, doubled after each attempt without an answer. It is short because an answer is
- * lost when the leader's connection breaks. A repeated request joins the change under way, so the change is made once.
+ * Timeout of the first attempt to change the model. It doubles after each unanswered attempt. It is short because the
+ * answer is lost if the leader's connection breaks. Retrying early is safe, because a retry waits for the write that is
+ * already in flight instead of starting a second one.
  */
 const changeTimeoutMs = 600;
 const changeTimeoutMaxMs = 5_000;
-/** A new leader that has a request answers it within this time. */
+/** Time that a new leader gets to answer the requests that it has already received, before the client repeats them. */
 const newLeaderAnswersMs = 50;
 /**
- * Timeout for long work of one controller, such as writing or verifying a snapshot. A repeated request would start that work
- * again, and a controller that is gone is reported by NATS at once, so there is no reason to give up early.
+ * Timeout for slow work on one controller, such as writing or verifying a snapshot. There is no reason to give up
+ * early: a retry would start the work again, and NATS reports at once if the controller is gone.
  */
 const workTimeoutMs = 30_000;
-/** Timeout for verbs that take long. A change of leader ends the attempt at once, see `watchForLoss`. */
+/** Timeout for verbs marked `takesLong`. A leader change ends the attempt early (see `watchForLoss`). */
 const longTimeoutMs = 60_000;
 const retryWaitMinMs = 20;
 const retryWaitMaxMs = 250;
 const explainWaitMs = 400;
-/** A last attempt that the deadline leaves less time than this may go unanswered for that reason alone. */
+/**
+ * If the deadline leaves an attempt less time than this, its timeout proves little, so the error of an earlier attempt
+ * is reported instead.
+ */
 const fairAttemptMinMs = 500;
-/** Longest wait that a busy controller may ask for; longer ones are cut to this. */
+/** Upper limit for the retry delay that an overloaded controller may request. */
 const retryAfterMaxMs = 10_000;
 
 function attemptTimeoutOf(verb: ApiVerb, unanswered: number): number {
@@ -122,7 +139,10 @@ function attemptTimeoutOf(verb: ApiVerb, unanswered: number): number {
   return changesModel ? Math.min(changeTimeoutMaxMs, changeTimeoutMs * 2 ** unanswered) : attemptTimeoutMs;
 }
 
-/** Most commands read one status. Compiling a parser for it, as zod does by default, takes longer than reading it. */
+/**
+ * Parse options that turn off zod's compilation. Most commands read only one status, and compiling a parser takes
+ * longer than that.
+ */
 const readOnce = { jitless: true };
 
 export function createApiClient(options: ApiClientOptions): ApiClient;
@@ -135,19 +155,20 @@ export function createApiClient(
   const { connection, cluster, from } = options;
   const subjects = subjectsOf(cluster);
   let undecodable = 0;
-  /** Callbacks that abandon the attempts which wait for an answer. */
+  /** Callbacks that fail the attempts that are waiting for an answer from the leader. */
   const waitingForLeader = new Set<(error: QuorateError) => void>();
   /** Callbacks that end the waits between attempts. */
   const pausing = new Set<() => void>();
-  /** How often leadership has moved, or a lost connection came back. */
+  /** Number of leader changes and reconnects so far. */
   let moves = 0;
   let watched = false;
   let lastTerm: number | undefined;
   const batches = new Batches(attemptOnce);
 
   /**
-   * Repeats waiting requests at once when their answers are lost: after a reconnect, and after a change of leader. A new leader
-   * first gets a moment to answer requests that have already reached it.
+   * Watches for reconnects and leader changes, after which the answers to pending requests are lost, and retries those
+   * requests without waiting for their timeout. A new leader first gets a moment to answer the requests that have
+   * already reached it.
    */
   function watchForLoss(): void {
     if (watched) return;
@@ -204,11 +225,12 @@ export function createApiClient(
     given: RequestOptions = {},
   ): Promise<ApiResult<V>> {
     const deadline = performance.now() + (given.timeoutMs ?? options.timeoutMs ?? defaultTimeoutMs);
-    // The lowest protocol version that has this verb, so that older controllers accept the message.
+    // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
+    // message.
     const requestId = given.requestId ?? newRequestId();
     const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf: given.partOf, origin: options.origin, params });
     const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
-    /** True once an attempt got no answer: a controller may have carried it out. */
+    /** True once an attempt to change something went unanswered, so a controller may have carried it out. */
     let isUncertain = false;
     let timeouts = 0;
     let cause: unknown;
@@ -236,13 +258,14 @@ export function createApiClient(
           const explained = isLast ? error : await explain(cause, verb);
           throw isUncertain ? mayBeDone(explained, requestId) : explained;
         }
-        // The old leader's refusal may arrive after the new leader was announced. Retry without a wait then too.
+        // Skip the wait if a leader change or a reconnect happened during this attempt. The old leader's refusal may
+        // arrive after the new leader was announced.
         if (moves === movesBefore) await pause(wait);
       }
     }
   }
 
-  /** After `no responders` on the leader's subject: tells a cluster without a leader from one without controllers. */
+  /** Turns `no-responders` on the leader's subject into `no-leader` if any controller answers a status request. */
   async function explain(error: unknown, verb: ApiVerb): Promise<unknown> {
     if (!(error instanceof QuorateError) || error.code !== 'no-responders' || apiVerbs[verb].to !== 'leader')
       return error;
@@ -262,8 +285,8 @@ export function createApiClient(
     }
     const response = validate(apiResponseSchema, message.json(), 'internal', 'the answer is not understood');
     if (!response.ok) throw QuorateError.fromWire(response.error);
-    // The answer of a controller is trusted to have the form that its schema promises, apart from fields of newer versions;
-    // parsing it again would cost more than all else that a client does. Only a status needs it: older controllers leave out fields
+    // The result is trusted to match its schema, apart from fields of newer versions, because validating it would cost
+    // more than everything else that the client does. Only a status is parsed, because older controllers omit fields
     // for which the schema has defaults.
     const status = verb === 'status.get' ? nodeStatusSchema.safeParse(response.result, readOnce).data : undefined;
     return status ?? response.result;
@@ -328,7 +351,8 @@ export function createApiClient(
 
   return {
     request,
-    // NATS permissions bind the sender's name in the subject, so ignore a status whose content names another controller.
+    // NATS permissions enforce only the sender's name in the subject, so ignore a status whose body names another
+    // controller.
     watchStatus: (handler) =>
       watch(
         subjects.status('*'),
@@ -343,7 +367,7 @@ export function createApiClient(
   };
 }
 
-/** Errors that leave open whether the request was carried out. */
+/** Error codes after which it is unknown whether the request was carried out. */
 const unanswered: ReadonlySet<string> = new Set(['timeout', 'leadership-lost', 'nats-unreachable']);
 
 /** Time in milliseconds that an overloaded controller asks clients to wait before the next attempt. */
@@ -358,7 +382,7 @@ function targetOf(verb: ApiVerb): string {
   return to;
 }
 
-/** Undecodable input becomes undefined, which no schema accepts. */
+/** Parses the message as JSON. Returns undefined, which no schema accepts, if it is not valid JSON. */
 export function parseJson(message: Msg): unknown;
 export function parseJson(message: ForeignMessage): unknown;
 export function parseJson(message: ForeignMessage): unknown {

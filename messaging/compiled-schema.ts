@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 const known = new WeakMap<z.ZodType, z.ZodType>();
 
-/** The compiled schema accepts the same values, and refuses the others with the same issues. */
+/** Returns the compiled form of the schema. It accepts the same values, and rejects the others with the same issues. */
 export function compiled<Schema extends z.ZodType>(schema: Schema): Schema {
   const found = known.get(schema);
   if (found !== undefined) return found as Schema;

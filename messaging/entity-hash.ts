@@ -1,9 +1,9 @@
 /**
- * Hashes all entities of a model, and nothing else, so two clusters with the same entities have the same hash whatever their
- * history. An export carries the hash; an import is verified by it. (Members of one cluster compare `modelHash`, which also
- * covers the journal, the records and the position.)
+ * Hashes the entities of a model, and nothing else, so two clusters with the same entities have the same hash
+ * regardless of their history. An export contains this hash, and an import is verified against it. (Members of one
+ * cluster compare `modelHash` instead, which also covers the journal, the records and the position.)
  *
- * Each entity is hashed as JSON with sorted keys, in the order of kinds and ids.
+ * Each entity is hashed as JSON with sorted keys, ordered by kind and id.
  */
 import { createHash } from 'node:crypto';
 import type { Entity } from './schemas/model.js';
@@ -23,7 +23,7 @@ export class EntityHash {
     this.#hash.update(text);
   }
 
-  /** SHA-256, in hexadecimal. Ends the hash. */
+  /** Finishes the hash, and returns the SHA-256 in hexadecimal. */
   digest(): string {
     return this.#hash.digest('hex');
   }
@@ -45,8 +45,8 @@ export function entitiesSha256(entities: readonly Entity[]): string {
 }
 
 /**
- * The canonical JSON of RFC 8785: keys sorted by UTF-16 code unit, no white space, and numbers and texts as ECMAScript writes them.
- * Fields that are undefined are left out.
+ * Serialises a value as canonical JSON (RFC 8785): keys sorted by UTF-16 code unit, no white space, and numbers and
+ * strings as ECMAScript writes them. Fields that are undefined are omitted.
  */
 export function canonicalJson(value: unknown): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';

@@ -1,23 +1,24 @@
 /**
- * A checksum of a set of entities that does not depend on their order: the sum of their SHA-256 hashes, modulo 2^256. One entity
- * is added or taken away without reading the others, so a comparison costs time only for the entities that have changed. It finds
- * faults; unlike `EntityHash`, it is not meant to resist a forger.
+ * A checksum of a set of entities that does not depend on their order: the sum of their SHA-256 hashes, modulo 2^256.
+ * An entity can be added or removed without reading the others, so a comparison costs time only for the entities that
+ * have changed. The checksum detects accidental differences. Unlike `EntityHash`, it is not meant to resist deliberate
+ * forgery.
  */
 import { hash } from 'node:crypto';
 import { hashedText } from './entity-hash.js';
 import type { Entity } from './schemas/model.js';
 
-/** One entity's share of a sum. */
+/** The number that one entity adds to a sum. */
 export function termOf(entity: Entity): bigint {
   return BigInt(`0x${hash('sha256', hashedText(entity))}`);
 }
 
-/** The form of a sum on the wire: 64 hexadecimal digits. */
+/** Formats a sum for the wire, as 64 hexadecimal digits. */
 export function formatSum(sum: bigint): string {
   return BigInt.asUintN(256, sum).toString(16).padStart(64, '0');
 }
 
-/** The sum of a changing set of entities. Changes are only noted, and are hashed when the sum is read. */
+/** The sum of a changing set of entities. Changes are recorded, and are hashed only when the sum is read. */
 export class RunningSum {
   #sum = 0n;
   readonly #added: Set<Entity>;
@@ -31,7 +32,7 @@ export class RunningSum {
     if (!this.#removed.delete(entity)) this.#added.add(entity);
   }
 
-  /** @param entity the object that was added */
+  /** @param entity the same object that was passed to `add` or to the constructor */
   remove(entity: Entity): void {
     if (!this.#added.delete(entity)) this.#removed.add(entity);
   }

@@ -9,7 +9,7 @@ import { plainWords } from './text/schema-problem.js';
 interface ErrorEntry {
   readonly meaning: string;
   readonly remedy: string;
-  /** Whether sending the same request again, with the same request id, may succeed without a repair. */
+  /** Whether a retry with the same request id may succeed without anyone fixing the cause first. */
   readonly retry: boolean;
 }
 
@@ -305,7 +305,7 @@ export type ErrorCode = keyof typeof errorTable;
 
 export const errorCodes = Object.keys(errorTable) as readonly ErrorCode[];
 
-/** An error on the wire. Codes of newer versions are kept unchanged. */
+/** An error as it is sent in messages. `code` is any string, so that codes of newer versions are preserved. */
 export const wireErrorSchema = z.object({
   code: z.string().max(64),
   message: z.string().max(4096),
@@ -352,10 +352,10 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(errorTable, code);
 }
 
-/** Whether the same request, with the same request id, may be sent again without a repair first. */
+/** Whether a retry with the same request id may succeed without anyone fixing the cause first. */
 export function isRetryable(error: unknown): boolean {
   if (!(error instanceof QuorateError) || !isErrorCode(error.code)) return false;
-  // `lasting` marks a failure that stays until somebody repairs its cause, although its code is retryable in other cases.
+  // `lasting` marks a failure that persists until its cause is fixed, although its code is usually retryable.
   return errorTable[error.code].retry && error.details?.['lasting'] !== true;
 }
 
@@ -369,8 +369,8 @@ export function toQuorateError(error: unknown): QuorateError {
 }
 
 /**
- * Validates `value`. A failure becomes an error with `code` that names the first wrong field. An unknown protocol version is
- * reported first, because it explains the other differences.
+ * Validates `value`, and throws an error with `code` that names the first invalid field. An unsupported protocol
+ * version is reported in preference to other problems, because it explains them.
  */
 export function validate<Schema extends z.ZodType>(
   schema: Schema,

@@ -1,14 +1,14 @@
 /**
- * Feature gates protect additions to the log until every member understands them. A command in the log (`gate.raise`) raises a
- * gate once, for the whole cluster, and it is never lowered. From then on a controller that does not understand the gate can
- * neither join nor start.
+ * A feature gate keeps a new kind of log content from being used until every member understands it. A log command
+ * (`gate.raise`) raises the gate for the whole cluster, and the gate is never lowered. From then on, a controller that
+ * does not understand the gate can neither join nor start.
  */
 import type { VersionRange } from './protocol.js';
 
 interface GateEntry {
   /** The protocol version that introduced the gate. */
   readonly since: number;
-  /** One sentence for operators. */
+  /** A one-sentence description for operators. */
   readonly summary: string;
 }
 
@@ -68,7 +68,7 @@ export function isFeatureGate(name: string): name is FeatureGate {
   return Object.hasOwn(featureGates, name);
 }
 
-/** Whether a peer with these protocol versions understands what the gate protects. */
+/** Whether a peer with this range of protocol versions supports the feature behind the gate. */
 export function understandsGate(protocol: VersionRange, gate: FeatureGate): boolean {
   return protocol.max >= featureGates[gate].since;
 }

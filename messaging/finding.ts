@@ -1,4 +1,4 @@
-/** A finding of a check that has a stable name, in each of its three outcomes. */
+/** Constructors for the result of a named check, one for each outcome. */
 import type { Finding } from './schemas/operations.js';
 
 export const ok = (check: string, sentence: string): Finding => ({ check, outcome: 'ok', sentence, remedy: '' });

@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 export const identifierPattern = /^[A-Za-z0-9_-]{1,64}$/;
 
-/** Words with a special meaning in subjects, in the place of a controller's id. */
+/** Words that cannot be the id of a controller, because they have a special meaning in that position of a subject. */
 export const reservedNodeIds: ReadonlySet<string> = new Set(['any', 'leader', 'all']);
 
 export const identifierSchema = z
@@ -29,14 +29,15 @@ export const requestIdSchema = z
   .string()
   .regex(/^[A-Za-z0-9_-]{8,64}$/, 'must be 8 to 64 of the characters A-Z a-z 0-9 _ -');
 
-/** The id for the `number`th change of a command, because a command may make several. */
+/** Returns the request id for the `number`th change of a command that makes several changes. */
 export function nthRequestId(id: string, number: number): string {
   return number === 1 ? id : `${id}-${number}`;
 }
 
 /**
- * Makes a request id: a UUID of version 7 (RFC 9562, section 5.7), which begins with the time. Entities take the id of the
- * request that created them, so new ones are appended to the database's index instead of scattered over all of its pages.
+ * Creates a request id: a version 7 UUID (RFC 9562, section 5.7), which begins with the time. An entity gets the id of
+ * the request that created it, so new entities are appended to the database's index instead of being scattered over all
+ * of its pages.
  */
 export function newRequestId(): string {
   const time = Date.now().toString(16).padStart(12, '0');

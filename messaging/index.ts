@@ -1,7 +1,7 @@
 /**
- * The contract between controllers, routers and the console: subjects, message schemas, versions and errors, the connection
- * to NATS, the API client and the router client. Everything that crosses the wire is defined here and validated on the way
- * in; nothing here knows how a controller works.
+ * The contract between controllers, routers and the console: subjects, message schemas, versions and errors, the
+ * connection to NATS, the API client and the router client. Every message is defined here, and is validated when it is
+ * received. Nothing here depends on how a controller works.
  */
 export * from './api-client.js';
 export * from './entity-hash.js';

@@ -1,4 +1,4 @@
-/** Creates directories so that a failure has its real cause: Node's recursive `mkdir` reports a read-only disk as ENOENT. */
+/** A recursive `mkdir` that reports the real cause of a failure. Node's own reports a read-only disk as ENOENT. */
 import { mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 

@@ -1,6 +1,9 @@
 import { isErrorCode, QuorateError, toQuorateError } from './errors.js';
 
-/** The error for a change without an answer: it may have been made, and its request id tells. */
+/**
+ * Builds the error for a change that got no answer. The change may have been applied, so the error names the request id
+ * with which it can be retried safely.
+ */
 export function mayBeDone(error: unknown, requestId: string): QuorateError {
   const { code, message, details } = toQuorateError(error);
   const known = isErrorCode(code) ? code : 'timeout';

@@ -1,7 +1,7 @@
 /**
- * Compares the models of members by their hashes at one common log index. While writes go on, that index must lie ahead of every
- * member, because a member cannot go back. It is chosen half a second ahead, and further ahead each time that a member had
- * already passed it.
+ * Compares the models of members by their hashes at one common log index. A member cannot hash a past state, so while
+ * writes continue, that index must be ahead of every member. The comparison picks the index that it expects in half a
+ * second, and looks further ahead each time that a member had already passed the index.
  */
 import type { ApiClient } from './api-client.js';
 import { toQuorateError } from './errors.js';
@@ -9,7 +9,7 @@ import type { Position } from './position.js';
 import type { ApiResult } from './schemas/api.js';
 
 export interface ModelComparison {
-  /** The common position; null if fewer than two members stood at one. */
+  /** The position at which the models were compared; null if the members reached no common position. */
   readonly position: Position | null;
   /** Members grouped by equal models, the largest group first. More than one group means that models differ. */
   readonly groups: readonly HashGroup[];
@@ -32,23 +32,28 @@ export interface CompareOptions {
 
 type Answer = ApiResult<'model.hash'> | { readonly reason: string };
 
-/** Rounds before the comparison settles for the members that stood at a common position. */
+/**
+ * Maximum number of rounds of requests. After that, the result covers only the members that reached a common position.
+ */
 const roundsMax = 10;
 /** After this many rounds, two members at a common position are enough. */
 const roundsForAll = 7;
-/** How far ahead the index is chosen, in time, so that a busy member can prepare. Doubled when a member had passed the index. */
+/**
+ * How far ahead the index is chosen, in milliseconds of writes, so that a busy member receives the request in time.
+ * Doubled whenever a member had already passed the index.
+ */
 const leadMinMs = 500;
 const leadMaxMs = 4_000;
 /** Time limit of the first round, which only asks for positions. Members that have not answered by then count as unreachable. */
 const probeMaxMs = 4_000;
 /** A member may take this many times the expected time to reach the index, because writes may slow down meanwhile. */
 const waitFactor = 2;
-/** The upper limit of that factor. It grows when a member gave up waiting before it reached the index. */
+/** Upper limit of that factor, which doubles whenever a member times out before it reaches the index. */
 const waitFactorMax = 16;
 const waitMinMs = 250;
 const waitMaxMs = 5_000;
 
-/** Never rejects: a member that does not answer is listed in `missing`. */
+/** Compares the models of `nodes`. Never rejects: a member that does not answer is listed in `missing`. */
 export async function compareModels(
   client: Pick<ApiClient, 'request'>,
   nodes: readonly string[],
@@ -65,7 +70,7 @@ export async function compareModels(
   let waitMs = waitMinMs;
   let patience = waitFactor;
   let stood = { index: 0, at: now() };
-  // A member that does not answer with its position is not asked for a hash.
+  // Members that did not answer the first round. They are not asked again.
   const silent = new Map<string, Answer>();
   for (let round = 1; round <= roundsMax && signal?.aborted !== true; round++) {
     const leftMs = Math.min(deadline - now(), round === 1 ? probeMaxMs : timeoutMs);
@@ -103,7 +108,7 @@ function comparedIn({ groups }: ModelComparison): number {
   return groups.reduce((sum, each) => sum + each.nodes.length, 0);
 }
 
-/** Groups the members at the position that most of them share. */
+/** Finds the position that most members share, and groups the members at that position by their hash. */
 function group(answers: ReadonlyMap<string, Answer>): ModelComparison {
   const hashed = [...answers].flatMap(([node, answer]) =>
     'reason' in answer || answer.sha256 === null ? [] : [{ node, position: answer.position, sha256: answer.sha256 }],
@@ -128,8 +133,8 @@ function largestFirst<Each>(groups: ReadonlyMap<string, readonly Each[]>): reado
 }
 
 /**
- * Separates members that agree with more than half of the compared ones from those that differ. Without a majority, all count as
- * differing.
+ * Splits the compared members into the majority that has the same hash, and the others. If no hash has a majority, all
+ * members count as differing.
  */
 export function minorityOf({ groups }: ModelComparison): {
   readonly agreeing: readonly string[];

@@ -4,7 +4,10 @@
  */
 import * as z from 'zod';
 
-/** One unbroken history of the model. Restore, recovery and migration begin a new one, with a higher epoch. */
+/**
+ * One continuous history of the model. A restore, a recovery and a migration each begin a new timeline, with a higher
+ * epoch.
+ */
 export const timelineSchema = z.object({
   id: z.string().min(1).max(64),
   epoch: z.int().min(1),
@@ -22,15 +25,19 @@ export const positionSchema = z.object({
 export type Position = z.infer<typeof positionSchema>;
 
 /**
- * How an incoming position relates to the one that is held.
- * - `next`, `old`, `gap`: same timeline and index type, so the indexes were compared.
- * - `resync`: another timeline or index type; only the whole model helps.
- * - `stale`: a timeline that was abandoned (lower epoch); ignore it.
- * - `conflict`: two timelines claim the same epoch; raise an alarm.
+ * How an incoming position relates to the receiver's current position.
+ * - `next`, `old`, `gap`: the timeline and index type are the same. The change is the next one, is already applied, or
+ *   follows missed changes.
+ * - `resync`: the timeline is newer or the index type differs, so the receiver must fetch the model.
+ * - `stale`: the timeline has a lower epoch and was abandoned, so the change is ignored.
+ * - `conflict`: two different timelines have the same epoch, which calls for an alarm.
  */
 export type PositionRelation = 'next' | 'old' | 'gap' | 'resync' | 'stale' | 'conflict';
 
-/** Relates an event at `incoming`, which follows `previousIndex`, to the position held. */
+/**
+ * Compares the position of an incoming event with the current position `held`. `previousIndex` is the index of the
+ * change before that event.
+ */
 export function relate(held: Position | null, incoming: Position, previousIndex: number): PositionRelation {
   if (held === null) return 'resync';
   const timelines = relateTimelines(held.timeline, incoming.timeline);
@@ -56,7 +63,7 @@ export function isSamePosition(one: Position, other: Position): boolean {
   return comparable(one, other) && one.index === other.index;
 }
 
-/** Reads what {@link formatPosition} wrote; null for any other text. */
+/** Parses the output of {@link formatPosition}. Returns null for any other text. */
 export function parsePosition(text: string): { indexType: IndexType; index: number; epoch: number } | null {
   const [, type, index, epoch] = /^([rl])(\d{1,15})@(\d{1,9})$/.exec(text) ?? [];
   return type === undefined

@@ -1,8 +1,8 @@
 /**
- * Protocol versions. A peer states a range, and both sides use the highest version that they share.
+ * Protocol versions. Each peer announces a range, and both sides use the highest version that they share.
  *
- * So that old and new versions work side by side, a message carries the lowest version that understands it, and additions to the
- * model stay behind a feature gate (`feature-gates.ts`) until every member understands them.
+ * Two rules let old and new versions work side by side. A message carries the lowest version that can understand it.
+ * Additions to the model stay behind a feature gate (`feature-gates.ts`) until every member understands them.
  */
 import * as z from 'zod';
 import { QuorateError } from './errors.js';
@@ -17,7 +17,7 @@ export const versionRangeSchema = z
   .refine((range) => range.min <= range.max, { error: 'min is greater than max' });
 export type VersionRange = { readonly min: number; readonly max: number };
 
-/** `v` of a message. A message with an unknown version is refused: see `validate`. */
+/** The field `v` of a message. A message with an unsupported version is rejected (see `validate`). */
 export const messageVersionSchema = z.int().refine((v) => v >= supportedVersions.min && v <= supportedVersions.max, {
   error: ({ input }) =>
     `is ${String(input)}; versions ${supportedVersions.min} to ${supportedVersions.max} are supported`,
@@ -29,13 +29,16 @@ export function agreeVersion(ours: VersionRange, theirs: VersionRange): number |
   return version >= Math.max(ours.min, theirs.min) ? version : null;
 }
 
-/** Environment variable that makes a controller or router act like a build which knew versions only up to this one. */
+/**
+ * Environment variable that makes a controller or router act like an older build, which supports protocol versions only
+ * up to the given one.
+ */
 export const protocolMaxVariable = 'QUORATE_PROTOCOL_MAX';
 
 /**
- * The version range that a process speaks: the range of this build, or less where {@link protocolMaxVariable} limits it. The
- * variable exists for tests of mixed versions; no flag or configuration file sets it, and a process that obeys it says so in its
- * log and status.
+ * Returns the range of protocol versions that this process uses: that of the build, unless {@link protocolMaxVariable}
+ * limits it. The variable exists for tests with mixed versions, and has no flag or configuration key. A process that is
+ * limited by it reports that in its log and status.
  * @throws QuorateError `invalid-config`
  */
 export function spokenVersions(env: Readonly<Record<string, string | undefined>>): VersionRange {

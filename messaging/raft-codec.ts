@@ -1,26 +1,32 @@
 /**
- * Encodes Raft messages for the wire: MessagePack arrays, each understood without earlier messages.
+ * Encodes Raft messages for the wire. Each message is a MessagePack array that can be decoded without earlier messages:
  *
- * `[needs, min, max, clusterId, incarnation, logTimeline, kind, term, ...fields]`, where `raftLayouts` below lists the kinds and
- * their fields. `needs` is the lowest protocol version that understands the message; `min` to `max` are the versions that the
- * sender understands. Members of different versions replicate as long as their ranges overlap. The first four fields never
- * change, so that an older member can still report whose message it refuses. Sender and receiver are tokens of the subject, which
- * NATS permissions bind, and are not repeated here. A malformed message decodes to a reason, never to an exception.
+ * `[needs, min, max, clusterId, incarnation, logTimeline, kind, term, ...fields]`
  *
- * If the id of the sender or of the receiver was readmitted after a removal, `generation, toGeneration` follow the fields.
+ * `raftLayouts` below lists the kinds and their fields. `needs` is the lowest protocol version that understands the
+ * message, and `min` to `max` are the versions that the sender understands. Members of different versions can replicate
+ * as long as their ranges overlap. The first four fields never change, so that an older member can still report the
+ * cluster and versions of a sender whose message it rejects. The sender and receiver are not in the array: they are
+ * tokens of the subject, which NATS permissions enforce. Decoding a malformed message returns a failure value, and
+ * never throws.
  *
- * Rules for later versions: a new field goes to the end of its kind (after the generations), has a type that may be absent, and is ignored by older
- * members. A new kind goes to the end of the table, needs the new version, and is sent only to members that have it.
+ * If the id of the sender or of the receiver was readmitted after a removal, `generation, toGeneration` follow the
+ * fields.
+ *
+ * Rules for later versions:
+ * - A new field is appended to its kind, after the generations. It must be optional, and older members ignore it.
+ * - A new kind is appended to the table. It needs the new protocol version, and is sent only to members that support
+ *   that version.
  */
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { featureGates } from './feature-gates.js';
 import type { Timeline } from './position.js';
 import { agreeVersion, supportedVersions, type VersionRange } from './protocol.js';
 
-/** The protocol version that today's Raft messages need; raised only when their meaning changes. */
+/** The protocol version that the current Raft messages need. It is raised only when their meaning changes. */
 export const raftMessagesNeed = 1;
 
-/** An entry of the log: data of the model, a change of membership, or nothing (a new leader's first). */
+/** A log entry: a command for the model, a membership change, or the empty entry that a new leader appends first. */
 export type WireEntry =
   | { readonly type: 'normal'; readonly term: number; readonly index: number; readonly data: Uint8Array }
   | { readonly type: 'configuration'; readonly term: number; readonly index: number; readonly change: WireConfChange }
@@ -30,14 +36,17 @@ export interface WireConfChange {
   readonly changes: readonly {
     readonly type: 'addVoter' | 'addLearner' | 'remove' | 'update';
     readonly id: string;
-    /** With `addLearner`: the id belonged to a removed member, and returns in its next generation. */
+    /** With `addLearner`: the id belonged to a removed member, and is readmitted with the next generation number. */
     readonly readmit?: true;
   }[];
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit' | 'leave-joint';
   readonly context?: Uint8Array;
 }
 
-/** A member's earlier promises: `KnownPast` of the Raft core. */
+/**
+ * The last known incarnation of a member, and the term and index that it last voted in or acknowledged. This is
+ * `KnownPast` of the Raft core.
+ */
 interface WirePast {
   readonly id: string;
   readonly generation?: number | undefined;
@@ -58,7 +67,7 @@ interface WireReadContext {
 interface FieldTypes {
   count: number;
   flag: boolean;
-  /** A flag added by a later version: absent where it is not set. */
+  /** A flag that a later version added. It is absent instead of false. */
   mark: true | undefined;
   text: string;
   entries: readonly WireEntry[];
@@ -70,7 +79,10 @@ interface FieldTypes {
   outcome: WireOutcome;
 }
 
-/** For `ok`, the numbers are assigned by position; otherwise a code, a sentence, and the leader if it is known. */
+/**
+ * The result of a forwarded proposal or read: a log index and possibly its term, or an error with the leader's id if
+ * that is known.
+ */
 export type WireOutcome =
   | { readonly ok: true; readonly term?: number; readonly index: number }
   | { readonly ok: false; readonly code: string; readonly message: string; readonly leader?: string };
@@ -78,7 +90,10 @@ export type WireOutcome =
 type FieldType = keyof FieldTypes;
 type Layout = readonly (readonly [name: string, type: FieldType])[];
 
-/** The fields of each kind, in their order on the wire. New kinds go to the end, because a kind's number is its place here. */
+/**
+ * The fields of each kind, in their order on the wire. New kinds must be appended, because a kind's number is its
+ * position in this table.
+ */
 export const raftLayouts = {
   preVote: [
     ['lastIndex', 'count'],
@@ -188,7 +203,7 @@ export interface UnsupportedRaftMessage {
   readonly clusterId: string;
   /** Protocol versions that the sender understands. */
   readonly protocol: VersionRange;
-  /** True if the two version ranges do not overlap, so no message of this sender will ever be understood. */
+  /** True if the sender's version range does not overlap with ours, so none of its messages can be understood. */
   readonly isRefused: boolean;
 }
 
@@ -196,7 +211,10 @@ const kinds = Object.keys(raftLayouts) as readonly RaftMessageKind[];
 const kindNumbers: ReadonlyMap<string, number> = new Map(kinds.map((kind, number) => [kind, number]));
 const headerLength = 8;
 
-/** Limits for the decoder, so that a hostile message costs little memory. NATS itself limits messages by `max_payload`. */
+/**
+ * Limits for the decoder, so that a malicious message cannot allocate much memory. NATS itself limits messages by
+ * `max_payload`.
+ */
 const bytesMax = 8 * 1024 * 1024;
 const itemsMax = 65_536;
 
@@ -209,12 +227,13 @@ const decoder = new Decoder({
   maxExtLength: 0,
 });
 
-/** `message.from` and `message.to` travel in the subject. */
+/** Encodes a message without `message.from` and `message.to`, which are part of the subject. */
 export function encodeRaftMessage(envelope: RaftEnvelope): Uint8Array {
   const { message, protocol } = envelope;
   const { generation = 0, toGeneration = 0 } = message;
   const values: unknown[] = [
-    // An old directory of the receiver's id may run a version that would take the message for itself.
+    // For a reused id, require the version that knows generations. An older version may still run on the removed
+    // member's directory, and would otherwise accept the message as its own.
     toGeneration > 0 ? featureGates['id-reuse'].since : raftMessagesNeed,
     protocol.min,
     protocol.max,
@@ -232,8 +251,10 @@ export function encodeRaftMessage(envelope: RaftEnvelope): Uint8Array {
 }
 
 /**
- * @param from @param to as the subject says them
- * @param ours what this side understands
+ * Decodes a message. Never throws.
+ * @param from the sender, from the subject
+ * @param to the receiver, from the subject
+ * @param ours the protocol versions that the receiver understands
  */
 export function decodeRaftMessage(
   bytes: Uint8Array,
@@ -276,7 +297,7 @@ export function encodeConfChange(change: WireConfChange): Uint8Array {
   return encoder.encode(packConfChange(change));
 }
 
-/** Undefined when the bytes are not a change of membership. */
+/** Decodes a stored membership change. Returns undefined if the bytes are not one. */
 export function decodeConfChange(bytes: Uint8Array): WireConfChange | undefined {
   try {
     const change = unpackConfChange(decoder.decode(bytes));
@@ -293,7 +314,7 @@ type Malformed = typeof malformed;
 
 const entryNumbers = { empty: 0, normal: 1, configuration: 2 } as const;
 const changeTypes = ['addVoter', 'addLearner', 'remove', 'update'] as const;
-/** A number of its own, so that an older version cannot mistake a readmission for a plain `addLearner`. */
+/** A readmission has its own type number, so that an older version cannot mistake it for a plain `addLearner`. */
 const readmitNumber = 4;
 const transitions = ['auto', 'joint-implicit', 'joint-explicit', 'leave-joint'] as const;
 

@@ -1,10 +1,12 @@
 /**
- * Judges whether a cluster has lost its quorum for good, and which controller should continue it. The operator's client makes
- * this judgement first; the chosen controller repeats it with what it hears itself.
+ * Decides whether a cluster has permanently lost its quorum, and on which controller it should be recovered. The
+ * operator's client decides this first. The chosen controller then repeats the decision with the statuses that it
+ * receives itself.
  *
- * All remaining logs are compared: those of voters, learners, and removed members that still hold one. The most up-to-date log is
- * recommended, in the order of a Raft election (Ongaro, section 3.6.1): the later term of the last entry, then the longer log.
- * This order also holds for removed members: a log that is more up to date holds every committed entry that the other one holds.
+ * All remaining logs are compared: those of voters, learners, and removed members that still have one. The most
+ * up-to-date log is recommended, by the rule of a Raft election (Ongaro, section 3.6.1): the later term of the last
+ * entry wins, then the longer log. The rule is also valid for removed members, because the more up-to-date of two logs
+ * contains every committed entry of the other.
  */
 import { awaitedMembers, isRecovering } from './health/voters.js';
 import { relateTimelines, type Timeline } from './position.js';
@@ -25,31 +27,35 @@ export interface Survivor {
   readonly leader: string | null;
   /** False if acknowledged entries may be missing: damaged ones were dropped, or the directory is a copy. */
   readonly logWhole: boolean;
-  /** Number of entities in the controller's model; null: an older version does not report it. */
+  /** Number of entities in the controller's model; null if its version does not report this. */
   readonly entities: number | null;
-  /** Time of the last change to the model, in milliseconds since 1970; null: not known. */
+  /** Time of the last change to the model, in milliseconds since 1970; null if it is unknown. */
   readonly lastChangeAt: number | null;
-  /** Number of committed entries that lie beyond the end of this log and that other controllers hold, or held. */
+  /**
+   * Number of committed entries beyond the end of this log, according to the last statuses of the other controllers.
+   */
   readonly lacks: number;
 }
 
 export interface RecoveryView {
   /** Reachable controllers, the most up to date first. */
   readonly survivors: readonly Survivor[];
-  /** Voters that are not heard, by the configuration of the most up-to-date survivor. */
+  /** Unreachable voters, according to the configuration of the most up-to-date survivor. */
   readonly missing: readonly string[];
-  /** The last known logs of controllers that are not heard; the most up to date first. */
+  /** The last known logs of unreachable controllers, the most up to date first. */
   readonly silent: readonly SilentMember[];
-  /** The survivor to continue with; null where there is none. */
+  /** The survivor on which the cluster should be recovered; null if there is none. */
   readonly recommended: string | null;
-  /** Why there is nothing to recover; null where the quorum is lost. */
+  /** The reason why a recovery is not needed or not possible now; null if the quorum is lost. */
   readonly obstacle: {
     readonly code: 'quorum-present' | 'recovery-running' | 'no-responders';
     readonly message: string;
   } | null;
 }
 
-/** `statuses` may belong to several clusters of the same name; `clusterId` then selects one. */
+/**
+ * Evaluates the statuses for a recovery. If they belong to several clusters of the same name, `clusterId` selects one.
+ */
 export function viewOfRecovery(statuses: readonly NodeStatus[], clusterId?: string): RecoveryView {
   const known = statuses.filter((status) => status.clusterId !== null);
   const meant = clusterId ?? newest(known)?.clusterId ?? null;
@@ -64,11 +70,15 @@ export function viewOfRecovery(statuses: readonly NodeStatus[], clusterId?: stri
   return { survivors, missing, silent, recommended, obstacle: obstacleOf(members, survivors, halves) };
 }
 
-/** The voters of each half of the configuration, as the most up-to-date survivor knows them. */
+/**
+ * The incoming and the outgoing voters (the two halves of a joint configuration), according to the most up-to-date
+ * survivor.
+ */
 function votersOf(members: readonly NodeStatus[], survivors: readonly Survivor[]): readonly (readonly string[])[] {
   const status = members.find(({ node }) => node === survivors[0]?.node);
   if (status?.raft != null) return [status.raft.configuration.voters, status.raft.configuration.votersOutgoing];
-  // A removed member may know of its removal without holding the log entry that made it, so leave it out.
+  // A removed member may know of its removal without having the log entry for it, and then still lists itself as a
+  // voter.
   return [status?.held?.voters.filter((id) => id !== status.node) ?? []];
 }
 
@@ -97,7 +107,10 @@ function obstacleOf(
   };
 }
 
-/** Whether members that lost entries will vote again without help: nobody is absent, and a voter holds a whole log or a copy. */
+/**
+ * Whether members that lost entries will be able to vote again without an operator. That needs every member to be
+ * reachable, and at least one voter whose log is not damaged (a copied log is enough).
+ */
 function willAllVote(present: readonly NodeStatus[]): boolean {
   const isAnyAbsent = present.some(
     ({ raft }) => raft !== null && awaitedMembers(raft.configuration, present).length > 0,
@@ -106,11 +119,14 @@ function willAllVote(present: readonly NodeStatus[]): boolean {
   return !isAnyAbsent && voters.some(({ alarms }) => !alarms.some(({ code }) => code === 'log-damaged'));
 }
 
-/** Which acknowledged writes certainly survive if `chosen` continues and members with a newer log are left behind. */
+/**
+ * Describes whether all acknowledged writes survive a recovery on the chosen controller, if members with a newer log
+ * are left behind.
+ */
 export interface KeptByRecovery {
   /**
-   * True if too few voters are missing or damaged to have formed a majority. Every acknowledged write was on the disks of a
-   * majority, so a survivor still holds it.
+   * True if no newer log is left behind, and the missing and damaged voters are too few to form a majority. Every
+   * acknowledged write was on the disks of a majority, so a survivor still has it.
    */
   readonly everything: boolean;
   readonly voters: number;
@@ -141,7 +157,10 @@ export function isMoreUpToDate(
   return one.lastTerm > other.lastTerm || (one.lastTerm === other.lastTerm && one.lastIndex > other.lastIndex);
 }
 
-/** A lower bound: uncommitted entries at the end of a log may stand in the place of committed ones that it lacks. */
+/**
+ * Counts the committed entries that `log` lacks. This is a lower bound, because uncommitted entries at its end may
+ * occupy the indexes of committed entries that it does not have.
+ */
 function lacking(log: LogEnd, others: readonly (LogEnd & Pick<Held, 'commit'>)[]): number {
   const commits = others.filter((other) => isMoreUpToDate(other, log)).map(({ commit }) => commit);
   return Math.max(0, ...commits.map((commit) => commit - log.lastIndex));
@@ -192,7 +211,10 @@ function membershipOf(node: string, raft: NodeStatus['raft']): Survivor['members
   return learners.includes(node) || learnersNext.includes(node) ? 'learner' : 'none';
 }
 
-/** Several members may remember the same silent controller: the newest memory counts. */
+/**
+ * The last known log of each unreachable controller. If several members report the same controller, the most up-to-date
+ * report is used.
+ */
 function silentOf(members: readonly NodeStatus[], heard: ReadonlySet<string>): readonly SilentMember[] {
   const last = new Map<string, SilentMember>();
   for (const each of members.flatMap(({ silent }) => silent)) {
@@ -202,7 +224,9 @@ function silentOf(members: readonly NodeStatus[], heard: ReadonlySet<string>): r
   return [...last.values()].sort((one, other) => (isMoreUpToDate(one, other) ? -1 : 1));
 }
 
-/** Logs that an earlier recovery left behind are not considered. */
+/**
+ * Keeps only the controllers on the newest log timeline, so that logs that an earlier recovery left behind are ignored.
+ */
 function newestLog(statuses: readonly NodeStatus[]): readonly NodeStatus[] {
   const highest = Math.max(0, ...statuses.map((status) => status.logTimeline?.epoch ?? 0));
   return statuses.filter((status) => (status.logTimeline?.epoch ?? 0) === highest || status.logTimeline === null);

@@ -1,19 +1,25 @@
-/** The tags of a router's entity in which `quorate auth` and the controllers record its keys. They hold no secret. */
+/**
+ * Tags on a router's entity, in which `quorate auth` and the controllers record the router's keys. They contain no
+ * secrets.
+ */
 import type { Entity } from './schemas/model.js';
 
-/** The time when its key was revoked. It is set and removed together with `disabled`. */
+/** The time when the router's key was revoked. It is set and removed together with `disabled`. */
 export const revokedTag = 'quorate.revoked';
 
 /** Set just before `quorate routers retire` deletes the entity, so that every controller forgets the router. */
 export const retiredTag = 'quorate.retired';
 
-/** In operator mode: the public key that the controllers signed last. */
+/** In NATS operator mode, the public key for which the controllers most recently signed a JWT. */
 export const keyTag = 'quorate.key';
 
-/** Earlier keys, separated by spaces. NATS accepts them until `quorate auth push`, because controllers cannot revoke. */
+/**
+ * The router's earlier keys, separated by spaces. NATS accepts them until `quorate auth push` is run, because
+ * controllers cannot revoke keys.
+ */
 export const replacedKeysTag = 'quorate.key.replaced';
 
-/** The public key of the one token with which the router may enrol, a space, and the time when it expires. */
+/** The only enrolment token that the router may use, as its public key and its expiry time, separated by a space. */
 export const tokenTag = 'quorate.token';
 
 export function replacedKeysOf({ tags }: Pick<Entity, 'tags'>): readonly string[] {

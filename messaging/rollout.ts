@@ -1,17 +1,23 @@
-/** Judges and words the reports of routers, for the controllers, the command line and the console. Pure. */
+/**
+ * Evaluates and formats the routers' reports about applied changes, for the controllers, the command line and the
+ * console. Pure.
+ */
 import { comparable, type Position } from './position.js';
 import type { Rollout } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
 import { formatCount } from './text/words.js';
 
-/** `received`: the router's program does not report, so nobody knows whether it has applied anything. */
+/**
+ * How far a router has applied the model. `received` means that its program does not report, so it is unknown whether
+ * anything was applied.
+ */
 export type ApplyState = 'applied' | 'pending' | 'rejected' | 'received';
 
 export function hasReached(held: Position | null, target: Position): boolean {
   return held !== null && comparable(held, target) && held.index >= target.index;
 }
 
-/** How an online router stands with the model as a whole. */
+/** Returns the apply state of an online router for the whole model, as opposed to a single change. */
 export function applyStateOf({
   applied,
   position,

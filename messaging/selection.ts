@@ -5,7 +5,7 @@
  */
 import type { Entity } from './schemas/model.js';
 
-/** Kinds of entities that the lists of a policy select. */
+/** Maps each role list of a policy to the kind of entity that it selects. */
 export const policySides = { identityRoles: 'identity', serviceRoles: 'service', routerRoles: 'router' } as const;
 export type PolicySide = keyof typeof policySides;
 
@@ -20,7 +20,7 @@ export interface Selection {
 
 const allRole = '#all';
 
-/** Entities that one side of a policy selects. */
+/** Parses one role list of a policy into a selection. */
 export function selectionOf(policy: Entity, side: PolicySide): Selection {
   const roles = stringsIn(policy.spec[side]);
   return {

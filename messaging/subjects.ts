@@ -9,8 +9,8 @@ export type Lane = (typeof lanes)[number];
 export interface Subjects {
   readonly cluster: string;
   /**
-   * Raft messages to the controller `to` from the controller `from`. Control lane: votes, heartbeats, reads; bulk lane: entries,
-   * snapshots.
+   * Raft messages from the controller `from` to the controller `to`. The control lane carries votes, heartbeats and
+   * reads, and the bulk lane carries entries and snapshots.
    */
   raft(to: string, from: string, lane: Lane): string;
   /** All Raft messages to one controller on one lane. */
@@ -18,12 +18,12 @@ export interface Subjects {
   /** Requests between controllers: snapshot chunks, probes of a candidate. */
   peer(to: string, from: string, verb: string): string;
   peerTo(to: string): string;
-  /** A request of an operator or client; `to` is a controller's id, `any` or `leader`. */
+  /** A request of an operator or client. `to` is a controller's id, `any`, `all` or `leader`. */
   api(to: string, from: string, verb: string): string;
   apiTo(to: string): string;
   /** A controller's status, published on change and once a second. */
   status(node: string): string;
-  /** Events: `type` may hold dots, e.g. `cluster.leadership.gained`, `entityChange.router`. */
+  /** An event. `type` may contain dots, as in `cluster.leadership.gained` or `entityChange.routers`. */
   event(type: string): string;
   /** The record of one operation, published at each change. */
   operation(id: string): string;
@@ -33,18 +33,22 @@ export interface Subjects {
   routerRequests(verb: RouterVerb, node?: string): string;
   /** The list of controllers, for all routers. */
   endpoints(): string;
-  /** For one router alone: "say hello again", changes of its own. */
+  /** Messages from the controllers to a single router, such as `hello-again` (see `routerDirectSchema`). */
   routerDirect(router: string): string;
-  /** A router that has a one-time token hands in the public key that it made; the registrar answers. */
+  /**
+   * Enrolment requests: a router with a one-time token sends the public key that it created, and the registrar answers.
+   */
   enrolment(router: string): string;
   /**
-   * Prefix of the subjects on which one client receives answers. Only that client may subscribe there, and controllers answer
-   * nowhere else, so that a request cannot make a controller publish on another subject in its own name.
+   * Prefix of the subjects on which one client receives answers. Only that client may subscribe to them. Controllers
+   * answer nowhere else, so that a request cannot make a controller publish on an arbitrary subject with the
+   * controller's permissions.
    */
   inbox(role: Role, name: string): string;
   /**
-   * Prefix of the subjects on which controllers answer `$SRV`. Those questions do not name the sender, so all operators, who alone
-   * may ask, also hear the answers. No operator is called `$SRV`.
+   * Prefix of the subjects on which controllers answer `$SRV` requests. These requests do not name the sender, so all
+   * operators share this inbox. Only operators may send them. The prefix cannot collide with an operator's own inbox,
+   * because `$SRV` is not a valid name.
    */
   serviceInbox(): string;
 }
@@ -58,13 +62,19 @@ export const lanes = ['control', 'bulk'] as const;
 export type Role = (typeof roles)[number];
 export const roles = ['controller', 'router', 'operator', 'registrar', 'enrolment'] as const;
 
-/** Inbox of clients without a private one. Answers arrive there only on NATS servers without permissions. */
+/**
+ * Prefix of the default NATS inbox, for clients without a private one. It works only on NATS servers without
+ * permissions.
+ */
 const publicInbox = '_INBOX.';
 
-/** The queue group through which one controller answers a request for any of them. */
+/** The queue group that delivers a request for `any` controller to exactly one of them. */
 export const anyControllerQueue = 'controllers';
 
-/** @throws RangeError where a name is not a valid token. */
+/**
+ * Returns the subjects of a cluster.
+ * @throws RangeError if a name is not a valid subject token
+ */
 export function subjectsOf(cluster: string): Subjects {
   return makeSubjects(cluster, token);
 }
@@ -113,7 +123,9 @@ export function isOwnInbox(
   return senders.some((role) => reply.startsWith(`${subjects.inbox(role, name)}.`));
 }
 
-/** Whether all who may ask `$SRV` may subscribe to the reply subject themselves. */
+/**
+ * Whether the reply subject of a `$SRV` request is an inbox that is shared by all clients that may send such requests.
+ */
 export function isServiceInbox(subjects: Subjects, reply: string | undefined): reply is string {
   return reply !== undefined && [publicInbox, `${subjects.serviceInbox()}.`].some((inbox) => reply.startsWith(inbox));
 }

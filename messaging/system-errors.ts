@@ -11,7 +11,7 @@ export interface SystemFailure {
     | 'permission-denied'
     | 'invalid-path';
   readonly cause: string;
-  /** Absent: the remedy of the error code. */
+  /** If absent, the default remedy of the error code applies. */
   readonly remedy?: string;
 }
 
@@ -52,7 +52,8 @@ const failures: Readonly<Record<string, SystemFailure>> = {
 export function systemFailureOf(error: unknown): (SystemFailure & { readonly message: string }) | undefined {
   if (!(error instanceof Error)) return undefined;
   const { code = '', errno, path } = error as NodeJS.ErrnoException;
-  // Node has no name for the error of a used-up quota, and reports a thread that cannot start with the name as its message.
+  // Two special cases: Node has no name for EDQUOT, and if a worker thread cannot start, the name of the system error
+  // appears only in the message.
   const name =
     errno === -constants.errno.EDQUOT
       ? 'EDQUOT'

@@ -1,4 +1,4 @@
-/** The version of this build, as package.json says. */
+/** The version of this build, from package.json. */
 import { createRequire } from 'node:module';
 
 const packageJson = createRequire(import.meta.url)('../../package.json') as { readonly version: string };
