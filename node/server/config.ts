@@ -31,23 +31,30 @@ export interface BackupSchedule {
 export interface ControllerConfig {
   readonly cluster: string;
   readonly nodeId: string;
-  /** Name for people; default: the id. */
+  /** Display name. Default: the id. */
   readonly name: string;
   readonly dataDirectory: string;
   readonly nats: Omit<ConnectionOptions, 'name' | 'waitForServer'>;
   /** NATS servers through which routers reach this controller, without credentials. */
   readonly advertise: readonly string[];
-  /** In NATS's operator mode: the file with the seed that signs the keys of routers. Without it, nobody can enrol here. */
+  /**
+   * Path of the seed that signs the keys of routers in NATS's operator mode. Without it, this controller cannot enrol
+   * routers.
+   */
   readonly routerSigningKeyFile?: string;
-  /** Use NATS beyond this machine without authentication or TLS; the status then reports it. */
+  /** Allow a remote NATS server without authentication or TLS. The status reports that the connection is insecure. */
   readonly insecure?: boolean;
-  /** Begin a new cluster if the data directory is empty and no cluster of this name is heard. */
+  /** Start a new cluster if the data directory is empty and no cluster with this name is detected. */
   readonly bootstrap: boolean;
-  /** Number of voters: begin a cluster together with other blank controllers, or join an existing one. */
+  /**
+   * Expected number of voters. The controller founds a cluster with other blank controllers, or joins an existing one.
+   */
   readonly bootstrapExpect?: number;
-  /** Begin a new cluster from this snapshot, if the data directory is empty and no cluster of this name is heard. */
+  /**
+   * Start a new cluster from this snapshot if the data directory is empty and no cluster with this name is detected.
+   */
   readonly restoreFrom: string | null;
-  /** Serve routers alone, without a cluster. An empty data directory becomes that of a standalone controller. */
+  /** Serve routers alone, without a cluster. An empty data directory is initialised for a standalone controller. */
   readonly standalone?: boolean;
   /** Default: off. */
   readonly http?: HttpWanted;
@@ -60,18 +67,18 @@ export interface ControllerConfig {
   readonly protocol?: VersionRange;
   /** Called after each step of a change between standalone and cluster, so that tests can kill the process there. */
   readonly onModeStep?: (step: ModeChangeStep) => void;
-  /** Interval of routers' heartbeats, for tests that cannot wait. */
+  /** Heartbeat interval of routers. Tests shorten it. */
   readonly routerHeartbeatMs?: number;
   /** Requests that one sender may send to this controller in a second. */
   readonly requestsPerSecondMax?: number;
   readonly timing?: MemberTiming;
-  /** The healthy member with the highest priority leads. Default: 0. */
+  /** Leader priority: the healthy member with the highest value leads. Default: 0. */
   readonly priority?: number;
   readonly compaction?: CompactionPolicy;
   /** How often the leader compares the models of the members. */
   readonly compareEveryMs?: number;
-  /** Bounds of the history of events. */
+  /** Retention limits for past events. */
   readonly history?: HistoryLimits;
-  /** Scheduled backups; absent: none. */
+  /** Schedule of backups. If absent, no backups are scheduled. */
   readonly backup?: BackupSchedule;
 }

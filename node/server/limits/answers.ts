@@ -1,6 +1,7 @@
 /**
- * Encodes answers, each small enough for NATS to carry. Lists are answered in pages with a fixed number of items, or fewer
- * if the items are large. A client that continues after the last item, as long as there is `more`, reads the whole list.
+ * Encodes answers so that each fits into one NATS message. Lists are returned in pages with a fixed number of items, or
+ * fewer if the items are large. To read a whole list, a client continues after the last item for as long as `more` is
+ * set.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -16,8 +17,8 @@ const pages = {
 } as const satisfies { readonly [V in ApiVerb]?: keyof ApiResult<V> } & { readonly batch: keyof ApiBatchResult };
 
 /**
- * A long read, done in pieces and encoded as soon as it is complete, so that no result waits in memory. It is called again
- * until it returns a result.
+ * A long read that is done in steps. The function is called repeatedly until it returns a result. The result is encoded
+ * immediately, so that results do not pile up in memory.
  */
 export type Reading<Result> = () => Result | undefined;
 
@@ -27,7 +28,10 @@ export interface Answering {
   readonly bytesMax: number;
 }
 
-/** @throws QuorateError `too-large` if not even one item fits */
+/**
+ * Encodes a successful answer, and halves a page until it fits.
+ * @throws QuorateError `too-large` if not even one item fits
+ */
 export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: Answering): Uint8Array {
   for (let fitting = result; ; ) {
     // The first attempt fits nearly always, so the result is encoded only once.

@@ -1,11 +1,11 @@
 /**
- * Limits the requests of each sender per second (a token bucket each), so that no sender can use the whole capacity. Senders
- * are identified by the token of the subject that NATS permissions bind.
+ * Rate-limits requests with one token bucket per sender, so that no sender can use the whole capacity. A sender is
+ * identified by its token in the subject, which NATS permissions enforce.
  */
 export interface SenderLimitsOptions {
-  /** Requests that one sender may send per second, and in one burst after a silence. */
+  /** Requests that one sender may send per second. This is also the burst size. */
   readonly perSecondMax: number;
-  /** Bound on remembered senders; the oldest is forgotten first, and begins with a full allowance. */
+  /** Maximum number of tracked senders. The oldest is evicted first, and gets a full bucket when it returns. */
   readonly sendersMax: number;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -16,7 +16,7 @@ interface Bucket {
   atMs: number;
 }
 
-/** Minimum pause, so that senders over their limit do not all return at once. */
+/** Minimum retry delay, so that senders over their limit do not all retry at once. */
 const retryAfterMinMs = 50;
 
 export class SenderLimits {
@@ -27,12 +27,15 @@ export class SenderLimits {
     this.#options = options;
   }
 
-  /** Counts a request and returns 0, or returns the milliseconds until `sender` may ask again. */
+  /** Counts a request and returns 0 if it is allowed. Otherwise returns the milliseconds until `sender` may retry. */
   take(sender: string): number {
     return this.#take(sender, 1, 1);
   }
 
-  /** Counts the further requests of a batch, which may overdraw the allowance, so that a batch passes any limit in time. */
+  /**
+   * Like `take`, for the remaining requests of a batch. These may overdraw the bucket, so that a batch that is larger
+   * than the limit is still accepted eventually.
+   */
   takeMore(sender: string, requests: number): number {
     return this.#take(sender, requests, 0);
   }

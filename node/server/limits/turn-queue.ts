@@ -1,19 +1,19 @@
 /**
- * Queues work that arrives faster than it can be done, so that each turn of the event loop stays short. Otherwise thousands
- * of messages from one read of a connection would delay ticks, votes and heartbeats. Senders take turns, one item each, so a
- * sender with too many requests only delays its own.
+ * Queues work that arrives faster than it can be done, so that each turn of the event loop stays short. Without the
+ * queue, thousands of messages from one socket read would delay ticks, votes and heartbeats. Senders are served
+ * round-robin, one item each, so a sender with too many requests delays only its own.
  */
 export interface TurnQueueOptions<Item> {
-  /** Returns whether the item is done. An unfinished item is handled again before any other of its sender. */
+  /** Processes an item, and returns whether it is done. An unfinished item stays first in its sender's queue. */
   readonly handle: (item: Item) => boolean;
   readonly senderOf: (item: Item) => string;
-  /** Bytes of an item, for the limits on reading and keeping. */
+  /** Returns the size of an item, which counts toward `perTurnBytesMax` and `waitingBytesMax`. */
   readonly bytesOf: (item: Item) => number;
   /** Limits for one turn of the event loop: items, bytes and time. At least one item is handled. */
   readonly perTurnMax: number;
   readonly perTurnBytesMax: number;
   readonly perTurnMsMax: number;
-  /** Limits on waiting work: items, items of one sender, and bytes. */
+  /** Limits on queued work: items in total, items per sender, and bytes. */
   readonly waitingMax: number;
   readonly waitingOfSenderMax: number;
   readonly waitingBytesMax: number;
@@ -21,19 +21,19 @@ export interface TurnQueueOptions<Item> {
   readonly now: () => number;
 }
 
-/** Finished items are released in groups of this size. */
+/** Finished items are removed from a sender's array in batches of this size. */
 const doneKeptMax = 1_024;
 
-/** Waiting work of one sender. */
+/** The queue of one sender. */
 interface Line<Item> {
   readonly items: Item[];
-  /** Index of the first waiting item; removing it from the array would move all others. */
+  /** Index of the first waiting item. An index is used because `shift()` would move all other items. */
   next: number;
 }
 
 export class TurnQueue<Item> {
   readonly #options: TurnQueueOptions<Item>;
-  /** Queues by sender; the next sender comes first. */
+  /** Queues by sender, in the order in which the senders are served. */
   readonly #lines = new Map<string, Line<Item>>();
   #depth = 0;
   #waitingBytes = 0;
@@ -48,7 +48,7 @@ export class TurnQueue<Item> {
     return this.#depth;
   }
 
-  /** Returns false if too much work waits, and the item was not taken. */
+  /** Handles the item immediately or queues it. Returns false if the item was rejected because the queue is full. */
   push(item: Item): boolean {
     this.#turn ??= setImmediate(() => this.#onTurn());
     if (this.#depth === 0 && this.#hasTime() && this.#do(item)) return true;
@@ -102,7 +102,7 @@ export class TurnQueue<Item> {
     const [sender, line] = first;
     const item = line.items[line.next];
     const isDone = item === undefined || this.#do(item);
-    // The work itself may have cleared the queue.
+    // The handler may have cleared the queue.
     if (this.#lines.get(sender) !== line) return;
     this.#lines.delete(sender);
     if (isDone && item !== undefined) {
@@ -110,7 +110,7 @@ export class TurnQueue<Item> {
       this.#depth -= 1;
       this.#waitingBytes -= this.#options.bytesOf(item);
     }
-    // The queue of a sender that never becomes empty would otherwise keep all finished work.
+    // Drop finished items, which would pile up if the sender's queue never became empty.
     if (line.next >= doneKeptMax) {
       line.items.splice(0, line.next);
       line.next = 0;

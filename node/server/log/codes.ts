@@ -6,9 +6,9 @@ import type { LogLevel } from '../../../messaging/text/log-line.js';
 
 interface LogCode {
   readonly level: Extract<LogLevel, 'warn' | 'error'>;
-  /** One sentence. */
+  /** What the code means, in one sentence. */
   readonly meaning: string;
-  /** One sentence. */
+  /** What the operator should do, in one sentence. */
   readonly remedy: string;
   /** The message may repeat often, so it is written at most once a second. */
   readonly repeats?: true;

@@ -1,6 +1,6 @@
 /**
- * The log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in `codes.ts`; repeated
- * warnings are written once a second. Secrets are removed from every line.
+ * The controller's log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in
+ * `codes.ts`. Warnings that may repeat often are written at most once a second. Secrets are removed from every line.
  */
 import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/text/log-line.js';
 import type { Clock } from '../../member/clock.js';
@@ -11,17 +11,17 @@ export type { LogLevel } from '../../../messaging/text/log-line.js';
 export interface Log {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
-  /** Logs as info, but the same message at most once a second; the next line counts the omitted ones. */
+  /** Logs at level info, but writes the same message at most once a second. The next line counts the omitted ones. */
   infoOften(message: string, fields?: LogFields): void;
   warn(code: WarningCode, message: string, fields?: LogFields): void;
   error(code: FailureCode, message: string, fields?: LogFields): void;
-  /** A warning or an error, as the table of codes says. */
+  /** Logs a warning or an error, at the level that the table in `codes.ts` assigns to `code`. */
   coded(code: WarningCode | FailureCode, message: string, fields?: LogFields): void;
-  /** Whether lines of this level are written; ask before gathering costly fields. */
+  /** Whether lines of this level are written. Check this before computing expensive fields. */
   writes(level: LogLevel): boolean;
   readonly level: LogLevel;
   setLevel(level: LogLevel): void;
-  /** Adds these fields to each line from now on, read at the moment of writing. */
+  /** Sets a function that is called for every later line, and whose fields are added to that line. */
   describe(moment: () => LogFields): void;
 }
 
@@ -35,7 +35,7 @@ export interface LogOptions {
 }
 
 const limitedEveryMs = 1_000;
-/** Messages remembered for limiting. */
+/** Maximum number of distinct messages that the rate limit tracks. */
 const limitedMax = 256;
 
 export function createLog(options: LogOptions): Log {

@@ -4,7 +4,7 @@ import type { Log, LogLevel } from './index.js';
 
 export interface LevelView {
   readonly level: LogLevel;
-  /** Time at which the configured level returns, in milliseconds since 1970; null: never. */
+  /** When the level reverts to the configured one, in milliseconds since 1970. Null if it does not revert. */
   readonly until: number | null;
 }
 
@@ -26,7 +26,7 @@ export class LogLevels {
     return { level: this.#log.level, until: this.#until };
   }
 
-  /** Sets the level; after `forMs` the configured one returns. */
+  /** Sets the level. If `forMs` is given, the level reverts to the configured one after that time. */
   set(level: LogLevel, because: string, forMs?: number): LevelView {
     this.#cancel?.();
     this.#cancel = undefined;

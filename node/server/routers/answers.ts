@@ -1,4 +1,4 @@
-/** Answers that any member gives to routers: to a hello, and to a request for the model or its changes. */
+/** Answers the requests of routers that any member can serve: hellos, and requests for the model or its changes. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
@@ -52,7 +52,7 @@ export class RouterAnswers {
     this.#difference = new SharedDifference({ reader: model, controller: nodeId });
   }
 
-  /** Begins or ceases to answer. */
+  /** Subscribes to the requests of routers if `serves` is true, and unsubscribes otherwise. */
   serve(serves: boolean): void {
     this.#model.expire();
     if (serves && this.#answering.length === 0) this.#start();
@@ -64,7 +64,7 @@ export class RouterAnswers {
     this.#pause();
   }
 
-  /** Requests for the model that wait for it. */
+  /** Number of requests that are waiting for a page of the model. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -131,7 +131,8 @@ export class RouterAnswers {
       'the request',
     );
     this.#messages.checkSender(message, router);
-    // Events name no cluster id, so one of a higher epoch makes the routers of any cluster of this name ask for the model.
+    // Events carry no cluster id, so an event with a higher epoch also makes the routers of another cluster with this
+    // name request the model. Reject those routers.
     if (isOtherCluster(clusterId, this.#options.endpoints()))
       throw new QuorateError('timeline-conflict', `the router follows another cluster (cluster id ${clusterId})`, {
         remedy: 'Start that cluster again, or make its routers follow this one: `quorate routers adopt`.',

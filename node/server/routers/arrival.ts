@@ -1,7 +1,7 @@
 /**
- * Verifies that the connected routers hold the present model. Each router is asked for the hash of its contents, which is
- * compared with a copy of the model at exactly the position that the router names, so writes can go on. A router that
- * follows only its own part is compared with that part.
+ * Verifies that the connected routers have the current model. Each router is asked for the hash of its contents. The
+ * hash is compared with a copy of the model at exactly the position that the router reports, so writes need not be
+ * paused. A router that follows only its own part of the model is compared with that part.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable } from '../../../messaging/position.js';
@@ -15,31 +15,34 @@ import type { RouterModelReader } from './model-reader.js';
 export interface ArrivalOptions {
   readonly routers: () => Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft'> | undefined;
   readonly reader: RouterModelReader;
-  /** Milliseconds that never go back. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
 export interface ArrivalReport {
   readonly connected: number;
-  /** Routers on the model's present timeline. */
+  /** Number of routers on the model's current timeline. */
   readonly arrived: number;
-  /** Routers with the same contents as the model at the position that they named. */
+  /** Number of routers whose contents match the model at the position that they reported. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
-  /** Routers with other contents. They take the whole model again when told to. */
+  /** Routers whose contents differ from the model. They reload the whole model when they are asked to. */
   readonly different: readonly string[];
 }
 
-/** First pause before a silent router is asked again. The pause grows, because its machine may be busy. */
+/** Initial delay before a silent router is asked again. The delay grows, because the router's machine may be busy. */
 const askAgainMs = 1_000;
 const askAgainMaxMs = 16_000;
-/** Routers asked in one look; with thousands of routers, the rest follow in the next looks. */
+/** Maximum number of routers that one call of `look` asks. Later calls ask the rest. */
 const asksOfOneLookMax = 1_000;
-/** A router that stays silent for this long without a goodbye counts as away. */
+/** A router that disappears without announcing its shutdown counts as away after this time. */
 const silentMaxMs = 60_000;
-/** Positions for which one look hashes the whole model. Routers that follow ongoing writes name many positions. */
+/**
+ * Maximum number of positions at which one call of `look` hashes the whole model. While writes continue, routers report
+ * many different positions.
+ */
 const hashedPositionsMax = 4;
-/** Routers that are compared before other work gets its turn. */
+/** Number of routers to compare before yielding to the event loop. */
 const routersInSlice = 20;
 
 interface Reported {
@@ -51,14 +54,17 @@ interface Asked {
   readonly atMs: number;
   /** Time until the router is asked again. */
   readonly waitMs: number;
-  /** The router's last report before the question. */
+  /** The router's latest report at the time when it was asked. */
   readonly answer: ContentsReport | null;
 }
 
 export class RouterArrival {
   readonly #options: ArrivalOptions;
   readonly #verified = new Set<string>();
-  /** Routers whose verdict has expired at least once, each with the report that is too old for a new one. */
+  /**
+   * Routers whose verdict has expired at least once. The value is the router's report at the time of expiry, which is
+   * too old to be used for a new verdict.
+   */
   readonly #expired = new Map<string, ContentsReport | null>();
   readonly #different = new Set<string>();
   readonly #asked = new Map<string, Asked>();
@@ -71,7 +77,10 @@ export class RouterArrival {
     this.#options = options;
   }
 
-  /** @param except routers that need not arrive */
+  /**
+   * Compares the reports received so far, and asks the unverified routers for a report. Concurrent calls share one run.
+   * @param except routers to ignore
+   */
   look(except: readonly string[]): Promise<ArrivalReport> {
     this.#looking ??= this.#look(new Set(except)).finally(() => {
       this.#looking = null;
@@ -88,7 +97,7 @@ export class RouterArrival {
     return asked?.answer === null && asked.waitMs === askAgainMaxMs ? 'no-reports' : 'open';
   }
 
-  /** Whether the router has ever had the right contents on the present timeline. */
+  /** Whether the router's contents have ever been verified on the current timeline. */
   wasVerified(router: string): boolean {
     return this.#verified.has(router) || this.#expired.has(router);
   }
@@ -97,7 +106,7 @@ export class RouterArrival {
     return timeline !== this.#timeline || !this.#verified.has(router);
   }
 
-  /** Makes the next looks ask verified routers again. Their verdict stands until they answer. */
+  /** Makes later calls of `look` ask the verified routers again. Their verdicts remain in effect until they answer. */
   expireVerdicts(): void {
     const service = this.#options.routers();
     for (const router of this.#verified) {
@@ -197,8 +206,8 @@ export class RouterArrival {
 }
 
 /**
- * Whether an offline router may only be busy, for example with taking the whole model again. If a change did not wait for
- * such routers, it could be done without any router.
+ * Whether an offline router may merely be busy, for example with reloading the whole model. An operation must wait for
+ * such routers, or it could finish without having verified any router.
  */
 function isMissed(service: Pick<RouterService, 'hasLeft'>, { id, refused, lastContactMs }: RouterView): boolean {
   return refused === null && lastContactMs < silentMaxMs && !service.hasLeft(id);

@@ -14,7 +14,7 @@ import type { RouterReports } from './reports.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
-/** An event without the fields that the publisher adds; with an `event_id` if repetitions must be recognised. */
+/** An event without the fields that the publisher adds. It has an `event_id` if readers must detect duplicates. */
 export type RouterServiceEvent = Unstamped<RouterEvent> | Unstamped<AlertEvent>;
 
 export interface RouterServiceOptions {
@@ -23,9 +23,9 @@ export interface RouterServiceOptions {
   readonly nodeId: string;
   readonly model: RouterModelReader;
   /**
-   * Whether routers may take the model from this controller: it is a member of a committed configuration (or standalone),
-   * and has once applied everything that the leader had committed. A learner that is still catching up would give a starting
-   * router an incomplete model.
+   * Whether this controller may serve the model to routers. It may if it is standalone or a member of a committed
+   * configuration, and has caught up with the leader's commit index at least once. A learner that is still catching up
+   * would give a starting router an incomplete model.
    */
   readonly serves: () => boolean;
   readonly isLeader: () => boolean;
@@ -34,19 +34,22 @@ export interface RouterServiceOptions {
    * outdated.
    */
   readonly isCurrent: () => boolean;
-  /** The list from the committed configuration; null if this controller is not in it. See `makeEndpointList`. */
+  /**
+   * The list of controllers in the committed configuration, or null if this controller is not in it. See
+   * `makeEndpointList`.
+   */
   readonly endpoints: () => EndpointList | null;
-  /** Whether a controller has not been heard lately. Default: all are heard. */
+  /** Whether nothing has been received from a controller recently. By default, no controller is silent. */
   readonly isSilent?: (id: string) => boolean;
-  /** Judges a router's contents. Default: every position is believed. */
+  /** Returns the verdict on a router's contents. By default, the position that a router reports is trusted. */
   readonly contentsOf?: Standing['contentsOf'];
   readonly publishEvent: (event: RouterServiceEvent) => void;
   readonly heartbeatMs?: number;
   readonly heartbeatsMissedMax?: number;
-  /** Versions spoken with routers. Default: all of this build. */
+  /** Protocol versions offered to routers. Default: all versions of this build. */
   readonly protocol?: VersionRange;
   readonly sharedModelLimits?: SharedModelOptions['limits'];
-  /** Record of routers across restarts; absent: none is kept. */
+  /** Persists the known routers across restarts. If absent, they are not persisted. */
   readonly known?: KnownRouters;
   /** Logs an error that occurred while serving a router. */
   readonly log: (
@@ -54,7 +57,7 @@ export interface RouterServiceOptions {
     message: string,
     fields?: Readonly<Record<string, unknown>>,
   ) => void;
-  /** Called when a message names another router than its subject. */
+  /** Called when the router id in a message differs from the id in its subject. */
   readonly onMismatch?: (claimed: string, bound: string) => void;
   /** A monotonic clock, in milliseconds. */
   readonly now?: () => number;
@@ -74,43 +77,46 @@ export interface RouterServiceCounters {
   readonly nudges: number;
   readonly alerts: number;
   readonly undecodable: number;
-  /** Messages whose content names another router than their subject. */
+  /** Messages in which the router id differs from the id in the subject. */
   readonly mismatched: number;
-  /** Heartbeats, syncs and alerts of routers that the model refuses. */
+  /** Heartbeats, syncs and alerts from routers that are disabled in the model. */
   readonly refused: number;
 }
 
 export interface RouterService {
-  /** What the routers' programs have applied. Complete only on the leader. */
+  /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
   readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
   /** Positions of the online routers. */
   positions(): Iterable<Claim>;
-  /** Routers that keep a model which this cluster does not have. True only on a member that has applied all committed entries. */
+  /**
+   * Routers that keep a model which this cluster does not have. The result is accurate only on a member that has
+   * applied all committed entries.
+   */
   objections(): readonly Objection[];
   /** Tells a router to fetch the whole model again. Routers before 0.3.0 ignore this. */
   reload(router: string): void;
-  /** For the status of this controller. */
+  /** Router counts for the status of this controller. */
   presence(): { readonly online: number; readonly known: number; readonly rejecting?: number };
   counters(): RouterServiceCounters;
   states(): RouterStates;
-  /** Requests for the model that wait for it. */
+  /** Number of requests that are waiting for the model, and its limit. */
   syncs(): { readonly depth: number; readonly max: number };
   /** Asks these routers to report their contents; {@link reportOf} then returns the reports. */
   askReports(routers: readonly string[]): void;
-  /** The router's last report of its contents; null if it was never asked, or does not know the question. */
+  /** The router's latest report of its contents. Null if it was never asked, or does not support the request. */
   reportOf(router: string): ContentsReport | null;
-  /** Whether the router's last message was a goodbye. */
+  /** Whether the router announced its shutdown in its last message. */
   hasLeft(router: string): boolean;
-  /** Call this with applied changes, so that a disabled or enabled router is told at once. */
+  /** Call this with applied changes, so that a router is notified immediately when it is disabled or enabled. */
   changed(changes: readonly { readonly entity: Entity }[]): void;
   /** Call this when leadership, membership or the list of controllers has changed. The service also checks regularly. */
   refresh(): void;
   stop(): void;
 }
 
-/** The counters that the parts of the service keep together. */
+/** The counters that the components of the service share and increment. */
 export type OwnCounters = {
   -readonly [Name in Exclude<keyof RouterServiceCounters, 'modelsBuilt' | 'partsBuilt'>]: number;
 };

@@ -17,7 +17,7 @@ export interface EndpointSource {
   readonly members: readonly Endpoint[];
 }
 
-/** Returns null if no member has an address; then no list is sent. */
+/** Builds the list from the members that have an address. Returns null if there are none, and no list is sent then. */
 export function makeEndpointList(source: EndpointSource): EndpointList | null {
   const usable = source.members
     .map((member) => ({
@@ -39,8 +39,9 @@ export function makeEndpointList(source: EndpointSource): EndpointList | null {
 }
 
 /**
- * The list from the committed and applied configuration. Null on a controller outside it, which sends no list. The list is
- * kept until the members change, because every hello and heartbeat needs it.
+ * Returns a getter for the list of controllers in the committed and applied configuration. The getter returns null if
+ * this controller is not in that configuration, and the controller then sends no list. The list is cached until the
+ * members change, because every hello and heartbeat needs it.
  */
 export function endpointsOf(
   store: Pick<ModelStore, 'meta' | 'records'>,

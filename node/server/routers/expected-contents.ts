@@ -1,7 +1,7 @@
 /**
- * Tells whether a router's report matches one copy of the model. Routers that the same policies select share everything but their
- * own entity and configs, so the shared entities are found and summed once. Only routers that report `entitiesSha256` need their
- * whole part hashed.
+ * Checks whether a router's report matches one copy of the model. Routers that are selected by the same policies differ
+ * only in their own entity and configs, so the shared entities are collected and summed once. The whole part of a
+ * router has to be hashed only if the router reports `entitiesSha256`.
  */
 import { byKindAndId, EntityHash, hashedText } from '../../../messaging/entity-hash.js';
 import { formatSum, termOf } from '../../../messaging/entity-sum.js';
@@ -11,19 +11,20 @@ import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 import { PartIndex } from './part-index.js';
 import { inSlices, type Search } from './slices.js';
 
-/** A router's answer to the question what it holds. */
+/** A router's report of its contents, with either a hash or a sum of its entities. */
 export type ContentsReport = ModelReport | ModelSum;
 
 /**
- * Keeps what was computed for the entities of one copy of the model: groups of routers share entities, and most survive from
- * position to position. The maps are not weak, because collecting a large weak map stops the process for seconds.
+ * Caches the per-entity digests for one copy of the model. This pays off because groups of routers share entities, and
+ * most entities do not change from one position to the next. The caches are not `WeakMap`s, because garbage collection
+ * of a large `WeakMap` pauses the process for seconds.
  */
 export class EntityDigests {
   readonly termOf = cached(termOf);
   readonly textOf = cached(hashedText);
 }
 
-/** Entities that several routers hold. */
+/** A set of entities that several routers have in common, with its cached sum and hash. */
 class Shared {
   readonly #entities: Entity[] = [];
   readonly #digests: EntityDigests;
@@ -56,7 +57,7 @@ class Shared {
     if (own.length === 0 && this.#sha256 !== undefined) return this.#sha256;
     this.#sorted ??= this.#entities.toSorted(byKindAndId);
     const hash = new EntityHash();
-    // The text of a whole model is needed only once, and keeping it would double the memory of the copy.
+    // Do not cache the text of a whole model. It is needed only once, and would double the memory of the copy.
     const textOf = own.length === 0 ? hashedText : this.#digests.textOf;
     // Sorting a list that is nearly in order takes linear time.
     await inSlices([...this.#sorted, ...own].sort(byKindAndId), (entity) => hash.addText(textOf(entity)));
@@ -77,7 +78,7 @@ export class ExpectedContents {
   #index: PartIndex | undefined;
   #whole: Shared | undefined;
   #pythonHash: Promise<string> | undefined;
-  /** By the ids of the policies. */
+  /** The shared entities for each set of policies, keyed by the ids of the policies. */
   readonly #parts = new Map<string, Shared>();
 
   /** @param entities must not change while this object is in use */

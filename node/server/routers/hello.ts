@@ -12,10 +12,10 @@ import type { RouterModelReader } from './model-reader.js';
 export interface HelloFacts {
   readonly controller: string;
   readonly heartbeatMs: number;
-  /** Versions that this controller may speak to routers. */
+  /** Protocol versions that this controller may use with routers. */
   readonly protocol?: VersionRange;
   readonly position: Position | null;
-  /** The router as the model has it; null: it is not in the model. */
+  /** The router's entity, or null if the router is not in the model. */
   readonly router: Entity | null;
   readonly endpoints: EndpointList | null;
   /** Whether another process with this id came online first. */
@@ -23,8 +23,8 @@ export interface HelloFacts {
 }
 
 /**
- * The reason to refuse a router; null if it is accepted. If controllers of another version may accept it, the refusal names
- * them (`details.controllers`), and the router asks those before it gives up.
+ * Returns the reason to refuse a router, or null if it is accepted. If controllers of another version may accept the
+ * router, the refusal lists them in `details.controllers`, and the router tries them before it gives up.
  */
 export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | null {
   const ours = facts.protocol ?? supportedVersions;
@@ -49,7 +49,7 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
   return null;
 }
 
-/** The reason in the model to refuse a router, whatever its version; null if there is none. */
+/** Returns a refusal if the router is disabled in the model, regardless of its version. Otherwise returns null. */
 export function refusalByModel(router: string, model: Pick<RouterModelReader, 'entity'>): WireError | null {
   const entity = model.entity('router', router) ?? null;
   return isDisabled(entity) ? disabledError(router, entity) : null;
@@ -83,7 +83,7 @@ function othersThatSpeak(range: VersionRange, { controller, endpoints }: HelloFa
     .map((each) => each.id);
 }
 
-/** Whether another controller may accept what this one refused. */
+/** Whether the refusal lists other controllers that may accept the router. */
 export function namesOthers(refusal: WireError): boolean {
   const others = refusal.details?.['controllers'];
   return Array.isArray(others) && others.length > 0;
@@ -112,8 +112,8 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
 }
 
 /**
- * Whether the router holds a newer list, from a change of membership that is not applied here yet. An older list would be of
- * no use to it.
+ * Whether the router already has a newer list of controllers, from a membership change that this controller has not
+ * applied yet. The router would have no use for the older list.
  */
 function holdsNewerThan({ position }: EndpointList, { endpoints: held }: HelloRequest): boolean {
   return held !== undefined && held !== null && comparable(held, position) && position.index < held.index;

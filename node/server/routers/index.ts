@@ -1,7 +1,8 @@
 /**
- * The answers of controllers to routers. A router never gets an empty list of controllers, a model whose parts stand at
- * different positions, or changes with a gap. When thousands of routers ask the same question at once, the answer is made
- * once and sent to each. This part needs a reader of the model and a few facts about the controller, as functions.
+ * The service through which controllers answer routers. A router never receives an empty list of controllers, a model
+ * whose pages are from different positions, or changes with a gap. When thousands of routers send the same request at
+ * once, the answer is built once and sent to each. The service needs only a reader of the model, and a few functions
+ * that return the controller's state.
  */
 export { type ArrivalReport, RouterArrival } from './arrival.js';
 export type { RouterService, RouterServiceCounters, RouterServiceEvent, RouterServiceOptions } from './contract.js';

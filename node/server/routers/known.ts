@@ -1,7 +1,7 @@
 /**
- * Remembers routers and the time they were last heard, across restarts of this controller, so that an absent router is shown
- * as away and not forgotten. Each controller keeps a small file. A crash may lose the last moments; without the file only
- * the list of absent routers is incomplete.
+ * Persists the known routers and the time of their last contact, so that an absent router is still shown as away after
+ * this controller restarts. Each controller keeps its own small file. A crash may lose the latest updates. If the file
+ * is lost, the only effect is an incomplete list of absent routers.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import * as z from 'zod';
@@ -35,7 +35,7 @@ export function knownRouters(path: string, clusterId: () => string | null): Know
         writeFileSync(`${path}.new`, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { mode: 0o600 });
         renameSync(`${path}.new`, path);
       } catch {
-        // A full disk has its own alarm, and the file is written again later.
+        // Ignore the error. A full disk raises its own alarm, and the file is written again later.
       }
     },
   };

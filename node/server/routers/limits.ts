@@ -1,56 +1,65 @@
-/** Limits and times of the router service. */
+/** Limits and intervals of the router service. */
 export const serviceLimits = {
   heartbeatMs: 5_000,
   heartbeatsMissedMax: 3,
-  /** Time for thousands of routers to be heard again after a nats-server has come back. */
+  /** Grace period in which thousands of routers can reconnect after a NATS server has come back. */
   reconnectGraceMs: 10_000,
   routersMax: 100_000,
-  /** Bytes of one page or one answer with changes: well under NATS's usual limit of a message (1 MiB). */
+  /** Maximum size of a page or of an answer with changes. It is well below NATS's default message limit of 1 MiB. */
   replyBytesMax: 256 * 1024,
-  /** A built model is also given to routers that ask within this time; they fetch later changes separately. */
+  /** A built model is reused for requests that arrive within this time. Routers fetch later changes separately. */
   modelReuseMs: 3_000,
-  /** A model without requests for this time is released. */
+  /** A built model is released if it has not been requested for this long. */
   modelKeepMs: 30_000,
-  /** A copy with more entities is released after `modelReuseMs`; a smaller one is kept for routers that follow their own part. */
+  /**
+   * A copy of the model with more entities than this is released after `modelReuseMs`. A smaller copy is kept for
+   * routers that follow only their own part.
+   */
   copyKeptEntitiesMax: 50_000,
-  /** Models kept at a time, so that routers can finish reading an older one. */
+  /** Number of built models that are kept, so that routers can finish reading an older one. */
   modelsKeptMax: 3,
-  /** Entities read or encoded before other work gets its turn. */
+  /** Number of entities to read or encode before yielding to the event loop. */
   sliceEntities: 500,
-  /** Entities that a search passes over before other work gets its turn. */
+  /** Number of entities that a search may skip before yielding to the event loop. */
   sliceSkipped: 10_000,
-  /** Attempts to build a model whose history changes meanwhile. */
+  /** Maximum attempts to build a model. An attempt fails if the timeline changes or the journal is pruned meanwhile. */
   buildAttemptsMax: 3,
-  /** Changes of one answer. */
+  /** Maximum number of changes in one answer. */
   changesMax: 1_000,
-  /** Answers with changes kept for reuse, because many routers miss the same changes. */
+  /** Number of cached answers with changes. They are cached because many routers miss the same changes. */
   changesKeptMax: 64,
-  /** Requests for the model that wait for it to be built. */
+  /** Maximum number of requests that may wait for the model to be built. */
   syncWaitingMax: 20_000,
-  /** Bytes of models and changes sent in a second, so that the controllers' other messages are not kept waiting. */
+  /** Bytes of models and changes to send per second, so that they do not delay the controllers' other messages. */
   syncBytesPerSecondMax: 64 * 1024 * 1024,
-  /** Hellos and syncs of one router per second; a router that reads the model page by page asks as fast as it can. */
+  /** Rate limit on the hellos and syncs of one router. A router requests the pages of the model as fast as it can. */
   asksPerSecondMax: 500,
-  /** Hellos, heartbeats and alerts of one router. */
+  /** Rate limit on the hellos, heartbeats and alerts of one router. */
   tellsPerSecondMax: 100,
-  /** Messages of routers are small; larger ones are not read. */
+  /** Maximum size of a message from a router. Valid messages are small, so larger ones are not parsed. */
   messageBytesMax: 64 * 1024,
-  /** Time in a turn of the event loop for messages of routers. */
+  /** Time budget for messages from routers in one turn of the event loop. */
   perTurnMsMax: 10,
-  /** Bound on unread messages of routers, and their bytes. Further ones are dropped, and routers repeat them. */
+  /**
+   * Limits on the number and the total size of queued messages from routers. Further messages are dropped, and the
+   * routers send them again.
+   */
   messagesWaitingMax: 100_000,
   messageBytesWaitingMax: 64 * 1024 * 1024,
   retryAfterMaxMs: 5_000,
-  /** Events about a refused router are published once in this time. */
+  /** At most one event about a refused router is published in this interval. */
   refusedWindowMs: 60_000,
-  /** Routers are written to disk soon after a new one was heard, and otherwise this often. */
+  /**
+   * The known routers are written to disk after the short interval if their number has changed, and otherwise after the
+   * long one.
+   */
   knownWriteSoonMs: 5_000,
   knownWriteEveryMs: 600_000,
-  /** Only the routers heard last are written. */
+  /** Maximum number of routers written to disk. Those with the most recent contact are written. */
   knownWrittenMax: 10_000,
-  /** A router that was not heard for longer is forgotten at the next start. */
+  /** A router that has been silent for longer than this is forgotten when the controller next starts. */
   knownForgottenMs: 30 * 86_400_000,
-  /** Alerts remembered, to recognise repeated ones. */
+  /** Number of alert ids that are remembered to detect duplicates. */
   alertsRememberedMax: 4_096,
 } as const;
 

@@ -1,6 +1,6 @@
 /**
- * Messages of routers: taken within limits, read for some milliseconds at a time, and answered only into the inbox of the
- * router that asked.
+ * Receives messages from routers. It enforces rate and size limits, processes messages for only a few milliseconds at a
+ * time, and sends each answer only to the inbox of the router that asked.
  */
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -24,10 +24,13 @@ interface Said {
 
 export class RouterMessages {
   readonly #options: RouterMessagesOptions;
-  /** Limits for each router: on requests that need an answer, and on messages that do not. */
+  /** Per-router rate limits: one for requests that this controller answers, and one for messages that it observes. */
   readonly #askLimits: SenderLimits;
   readonly #tellLimits: SenderLimits;
-  /** Messages of routers, read for some milliseconds at a time, because thousands arrive at once when NATS is back. */
+  /**
+   * Queue of received messages. It is processed for a few milliseconds at a time, because thousands of messages arrive
+   * at once when NATS comes back.
+   */
   readonly #said: TurnQueue<Said>;
   #stopped = false;
 
@@ -39,7 +42,8 @@ export class RouterMessages {
     this.#tellLimits = new SenderLimits({ perSecondMax: limits.tellsPerSecondMax, sendersMax, now });
     this.#said = new TurnQueue({
       handle: (said) => this.#handle(said),
-      // One queue for all routers, in order of arrival: each may send little, and repeats a message that was dropped.
+      // All routers share one FIFO queue. This is enough because each router is rate-limited, and sends a dropped
+      // message again.
       senderOf: () => 'routers',
       bytesOf: ({ bytes }) => bytes,
       perTurnMax: Number.POSITIVE_INFINITY,
@@ -57,14 +61,14 @@ export class RouterMessages {
       queue,
       callback: (error, message) => {
         if (error !== null || this.#stopped) return;
-        // The router repeats a dropped message.
+        // If the queue is full, drop the message. The router sends it again.
         const read = (): void => handle(message);
         if (!this.#said.push({ bytes: message.data.length, read })) this.#options.counters.overloaded += 1;
       },
     });
   }
 
-  /** An invalid message must never end the controller. */
+  /** Processes a message and catches its errors, because an invalid message must never crash the controller. */
   #handle({ read }: Said): true {
     try {
       if (!this.#stopped) read();
@@ -79,38 +83,44 @@ export class RouterMessages {
     return true;
   }
 
-  /** Queues work behind the messages that have arrived. False if the queue is full. */
+  /** Queues `read` behind the messages that have already arrived. Returns false if the queue is full. */
   afterArrived(read: () => void): boolean {
     return this.#said.push({ bytes: 0, read });
   }
 
-  /** Does work at once, like that of a message: an error is counted or logged. */
+  /** Runs `read` immediately, bypassing the queue. An error is counted or logged, as for a queued message. */
   handle(read: () => void): void {
     this.#handle({ bytes: 0, read });
   }
 
-  /** Drops messages over the router's limit; the router repeats them. */
+  /**
+   * Runs `work` unless the message exceeds the router's rate limit or the size limit. The router sends a dropped
+   * message again.
+   */
   observe(message: Msg, work: () => void): void {
     if (this.#tellLimits.take(subjectToken(message.subject, 1)) > 0) this.#options.counters.overloaded += 1;
     else if (message.data.length > limits.messageBytesMax) this.#options.counters.undecodable += 1;
     else work();
   }
 
-  /** Answers go only to the router's own inbox. */
+  /** Sends the answer, but only if the reply subject is the router's own inbox. */
   respond(message: Msg, answer: string | Uint8Array): void {
     const { subjects } = this.#options;
     if (isOwnInbox(subjects, message.reply, ['router'], subjectToken(message.subject, 1))) message.respond(answer);
     else this.#options.counters.undecodable += 1;
   }
 
-  /** @throws QuorateError `overloaded` or `too-large`, before the message is parsed. */
+  /**
+   * Checks the rate and size limits. Call this before parsing the message.
+   * @throws QuorateError `overloaded` or `too-large`
+   */
   checkLimit(message: Msg): void {
     const retryAfterMs = this.#askLimits.take(subjectToken(message.subject, 1));
     if (retryAfterMs > 0) throw overloaded(retryAfterMs);
     if (message.data.length > limits.messageBytesMax) throw new QuorateError('too-large');
   }
 
-  /** NATS permissions bind the subject, so the sender in the message must match it. */
+  /** Throws if the sender in the message differs from the sender in the subject, which NATS permissions enforce. */
   checkSender(message: Msg, router: string): void {
     const bound = subjectToken(message.subject, 1);
     if (bound === router) return;

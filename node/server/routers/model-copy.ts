@@ -1,8 +1,9 @@
 /**
- * Copies the model into memory, exact at one position, in slices between which the controller does other work and the model
- * goes on changing. The slices hold a mixture of states. The copy then replays all changes since the first slice, each of
- * which holds a whole entity, and is exact at the position of the last change. (This is the "fuzzy" checkpoint of databases:
- * Gray and Reuter, Transaction Processing, 11.3.) A copy is brought to a later position in the same way.
+ * Makes an in-memory copy of the model that is consistent at one position. The model is read in slices. Between slices,
+ * the controller does other work and the model keeps changing, so the slices are from different positions. All changes
+ * since the first slice are then replayed. Each change contains a whole entity, so the result is exact at the position
+ * of the last change. (Databases call this a "fuzzy" checkpoint: Gray and Reuter, Transaction Processing, 11.3.) A copy
+ * is advanced to a later position by the same replay.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
@@ -13,13 +14,14 @@ import { weightOf } from './slices.js';
 
 export interface ModelCopy {
   readonly position: Position;
-  /** By `keyOf`. */
+  /** The entities, keyed by `keyOf`. */
   readonly entities: Map<string, Entity>;
 }
 
 /**
- * Null where the history changed meanwhile, or the journal no longer reaches back to the first slice.
- * @param yieldTurn lets other work have its turn
+ * Copies the model. Returns null if the timeline or the index type changed during the copy, or if the journal no longer
+ * reaches back to the first slice.
+ * @param yieldTurn yields to the event loop
  * @throws QuorateError `behind`
  */
 export async function copyModel(
@@ -49,7 +51,7 @@ export async function copyModel(
     if (changes === 'snapshot-required') return null;
     for (const change of changes) replay(entities, change);
     index = changes.at(-1)?.position.index ?? index;
-    // No other work ran since the position was read, so the copy stands exactly there.
+    // Nothing else has run since the position was read, so the copy is at exactly that position.
     if (changes.length < sliceEntities) return { position, entities };
     await yieldTurn();
   }

@@ -1,4 +1,4 @@
-/** The parts of the model that answers to routers read, and a reader over the controller's own store. */
+/** The read-only view of the model that the router service needs, and its implementation on the controller's store. */
 import type { Position } from '../../../messaging/position.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
@@ -6,9 +6,10 @@ import { lastChangeOf, presentTransition } from '../../model/transition.js';
 
 export interface RouterModelReader {
   /**
-   * Position of the newest change of an entity, or of the beginning of the timeline before any change; null without a model
-   * (blank). Other entries of the log do not move this position, or every router would seem to lag without having missed a
-   * change. A timeline begins above all legacy indexes ever used, so no router gets a lower one.
+   * Returns the position of the newest change to an entity, or the start of the timeline if there is no change yet.
+   * Returns null on a blank controller. Other log entries do not advance this position, because every router would then
+   * appear to lag without having missed a change. A timeline starts above all legacy indexes that were ever used, so no
+   * router is given a lower index.
    */
   position(): Position | null;
   /**
@@ -16,11 +17,11 @@ export interface RouterModelReader {
    * longer reaches back that far.
    */
   changesAfter(index: number, limit: number): readonly ModelChange[] | 'snapshot-required';
-  /** The way from the previous timeline to the present one, if a migration or restore has recorded it. */
+  /** The difference between the previous timeline and the current one, if a migration or a restore has recorded it. */
   transition(): TransitionRecord | undefined;
   entity(kind: string, id: string): Entity | undefined;
   kinds(): readonly string[];
-  /** Entities of a kind with ids after this one, in the order of the ids. */
+  /** Up to `limit` entities of a kind whose ids follow `after`, ordered by id. */
   entities(kind: string, after: string | undefined, limit: number): readonly Entity[];
 }
 
@@ -36,11 +37,11 @@ export function readerOf(store: ModelStore): RouterModelReader {
     changesAfter(index, limit) {
       const meta = store.meta();
       if (meta === undefined) return 'snapshot-required';
-      // Earlier rows belong to another timeline, and are kept only for their request ids.
+      // Skip rows before `journalStart`. They belong to another timeline, and are kept only for their request ids.
       const rows = store.changesAfter(Math.max(index, meta.journalStart), limit);
       const [first] = rows;
-      // Rows may have been pruned. The first remaining row names its predecessor; without rows, the last change of the model
-      // tells.
+      // Rows may have been pruned. To detect a gap, check the predecessor of the first remaining row or, if there are
+      // no rows, the index of the model's last change.
       const reachesBack = first === undefined ? meta.lastChangeIndex <= index : first.previousIndex <= index;
       if (!reachesBack) return 'snapshot-required';
       return rows.map(({ index: at, previousIndex, type, entity }) => ({

@@ -2,22 +2,23 @@
 import type { Position, Timeline } from '../../../messaging/position.js';
 import type { EndpointList } from '../../../messaging/schemas/router.js';
 
-/** What a router last said of its model. */
+/** What a router last reported about its model. */
 export interface Holding {
   readonly id: string;
-  /** Null: the router has no list of controllers, or is too old to say. */
+  /** Null if the router has no list of controllers, or if its version does not report the cluster id. */
   readonly clusterId: string | null;
   readonly position: Position | null;
-  /** Position of its list of controllers, which outlasts a restart of the router. */
+  /** Position of the router's list of controllers. The list survives a restart of the router. */
   readonly endpoints: Position | null;
-  /** Null: the router is too old to say. */
+  /** Number of entities in the router's model. Null if the router's version does not report it. */
   readonly entities: number | null;
 }
 
 export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'entities'> {
   /**
-   * `other-cluster`: it follows another cluster id. `other-timeline`: it follows a timeline that is not older than this
-   * cluster's. `ahead`: it holds changes of this timeline that the cluster does not have.
+   * - `other-cluster`: the router follows another cluster id.
+   * - `other-timeline`: the router follows another timeline, which is not older than this cluster's.
+   * - `ahead`: the router has changes of this timeline that the cluster does not have.
    */
   readonly reason: 'other-cluster' | 'other-timeline' | 'ahead';
   readonly position: Position;
@@ -25,7 +26,10 @@ export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'entities'
 
 export type Lineage = Pick<EndpointList, 'clusterId' | 'succeeds'>;
 
-/** No real history is this many timelines ahead, and following such a claim would use up the numbers. */
+/**
+ * Largest plausible difference between two epochs. A router that claims to be further ahead is ignored, because
+ * following its claim would exhaust the epoch numbers.
+ */
 export const epochStepMax = 1_000_000;
 
 export function isOtherCluster(clusterId: string | null | undefined, own: Lineage | null): boolean {
@@ -33,7 +37,10 @@ export function isOtherCluster(clusterId: string | null | undefined, own: Lineag
   return clusterId !== own.clusterId && own.succeeds?.includes(clusterId) !== true;
 }
 
-/** Whether this history never reached the position: it is beyond the end, or in another history that is not older. */
+/**
+ * Whether the cluster, which is at `held`, has never reached `claimed`. That is the case if `claimed` has a higher
+ * index on the same timeline, or is on another timeline that is not older.
+ */
 export function isBeyond(claimed: Position, held: Position): boolean {
   const { timeline } = held;
   if (claimed.timeline.epoch < timeline.epoch || isAbsurd(claimed.timeline, timeline)) return false;
@@ -45,7 +52,10 @@ function isAbsurd(claimed: Timeline, held: Timeline): boolean {
   return claimed.epoch - held.epoch > epochStepMax;
 }
 
-/** @param held the position of the cluster's newest change */
+/**
+ * Returns the reason why a router does not follow this cluster, or null if there is none.
+ * @param held the position of the cluster's newest change
+ */
 export function objectionOf(holding: Holding, own: Lineage | null, held: Position): Objection | null {
   const { id, clusterId, entities, endpoints } = holding;
   const isListNewer = (endpoints?.timeline.epoch ?? 0) > (holding.position?.timeline.epoch ?? 0);
@@ -53,7 +63,8 @@ export function objectionOf(holding: Holding, own: Lineage | null, held: Positio
   if (position === null || isAbsurd(position.timeline, held.timeline)) return null;
   if (isOtherCluster(clusterId, own)) return { id, clusterId, entities, position, reason: 'other-cluster' };
   const isSameTimeline = position.timeline.id === held.timeline.id;
-  // The index of a list is that of a change of members, which may well follow the newest change of an entity.
+  // The index of a list of controllers is the index of a membership change. It can be higher than the index of the
+  // newest entity change, so it does not prove that the router is ahead.
   if (!isBeyond(position, held) || (isSameTimeline && isListNewer)) return null;
   return { id, clusterId, entities, position, reason: isSameTimeline ? 'ahead' : 'other-timeline' };
 }

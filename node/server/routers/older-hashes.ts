@@ -1,4 +1,4 @@
-/** Routers from before configs hold and hash them differently, and must not count as differing for that. */
+/** Routers that predate configs store and hash them differently. They must not be reported as differing for that. */
 import { createHash } from 'node:crypto';
 import { byKindAndId } from '../../../messaging/entity-hash.js';
 import { featureGates } from '../../../messaging/feature-gates.js';
@@ -6,14 +6,18 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { inSlices } from './slices.js';
 
-/** A router that agreed on its version with an older controller may know configs nevertheless, so both hashes are accepted. */
+/**
+ * Whether the router may predate configs. A router that negotiated its version with an older controller may support
+ * configs anyway, so callers accept both hashes.
+ */
 export function mayPredateConfigs({ protocolVersion }: Pick<RouterView, 'protocolVersion'>): boolean {
   return (protocolVersion ?? 0) < featureGates['typed-config'].since;
 }
 
 /**
- * The hash as earlier manuals defined it for Python. It departs from RFC 8785 only within configs: `json.dumps` writes 0.00001 as
- * `1e-05`, and sorts keys by code point. Empty for a model without configs.
+ * Computes the hash as earlier manuals defined it for Python. It differs from RFC 8785 only within configs:
+ * `json.dumps` writes 0.00001 as `1e-05`, and sorts keys by code point. Returns an empty string for a model without
+ * configs.
  */
 export async function pythonHashOf(entities: readonly Entity[]): Promise<string> {
   if (!entities.some(({ kind }) => kind === 'configType')) return '';

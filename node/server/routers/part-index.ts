@@ -1,7 +1,7 @@
 /**
- * Finds the part of the model that concerns one router (`messaging/router/part.ts` defines it). The time depends on the size
- * of the part and not of the model, because thousands of routers ask at once. The index covers one copy of the model that no
- * longer changes.
+ * An index that finds the part of the model that concerns one router (`messaging/router/part.ts` defines the part).
+ * Thousands of routers ask at once, so the cost of a lookup depends on the size of the part and not on the size of the
+ * model. The index covers one immutable copy of the model.
  */
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -22,7 +22,9 @@ export interface PartOfRouter {
   readonly policies: readonly Entity[];
 }
 
-/** Configs and their types. Within one index, an equal key means the same policies and the same entities. */
+/**
+ * A group of configs and their types. Within one index, groups with the same key have the same policies and entities.
+ */
 export interface ConfigGroup {
   readonly key: string;
   readonly entities: ReadonlySet<Entity>;
@@ -51,8 +53,9 @@ export class PartIndex {
   }
 
   /**
-   * Builds the index in slices. In one piece, a large model would hold up a leader for longer than an election timeout.
-   * @param entities by `keyOf`
+   * Builds the index in slices. Indexing a large model in one go would block a leader for longer than an election
+   * timeout.
+   * @param entities keyed by `keyOf`
    */
   static async of(entities: ReadonlyMap<string, Entity>): Promise<PartIndex> {
     const index = new PartIndex(entities);
@@ -60,7 +63,7 @@ export class PartIndex {
     return index;
   }
 
-  /** Null if the router is not in the model, so that nothing concerns it. */
+  /** Returns the router's entity and the policies that select it, or null if the router is not in the model. */
   find(router: string): PartOfRouter | null {
     const self = this.#entities.get(keyOf({ kind: 'router', id: router }));
     if (self === undefined) return null;
@@ -71,7 +74,7 @@ export class PartIndex {
     return { self, policies: policies.sort((one, other) => (one.id < other.id ? -1 : 1)) };
   }
 
-  /** The policies with the services and identities that they join, each once. */
+  /** Yields the policies, and the services and identities that they select, without duplicates. */
   *joinedBy(policies: readonly Entity[]): Search {
     yield* policies;
     const found = new Set<Entity>();
@@ -91,7 +94,10 @@ export class PartIndex {
     }
   }
 
-  /** The configs of a part with their types, each once: those of its services, then the router's own. No group is empty. */
+  /**
+   * Returns the configs of a part and their types, without duplicates. The configs of the services form the first
+   * group, and the router's own configs form the second. Empty groups are omitted.
+   */
   configGroups({ self, policies }: PartOfRouter): readonly ConfigGroup[] {
     const key = `${policies.map(({ id }) => id).join(' ')}/`;
     const servicesOf = (policy: Entity) =>
@@ -113,7 +119,10 @@ export class PartIndex {
     return new Set([...configs, ...named('configType', configs.map(typeOfConfig))]);
   }
 
-  /** May name an entity several times. Yields null for each entity that was examined and is not selected. */
+  /**
+   * Yields the entities that one side of a policy selects, possibly with duplicates. Yields null for each entity that
+   * was examined and is not selected.
+   */
   *#selected(policy: Entity, side: PolicySide, among: Kind): Generator<Entity | null> {
     const selection = selectionOf(policy, side);
     if (selection.all) return yield* among.all;

@@ -1,11 +1,12 @@
 /**
- * Tracks which routers are online. Every member hears every heartbeat and keeps its own record, so that a new leader is up
- * to date at once. The record holds the *published* state beside the *seen* one: the leader publishes the differences, and
- * followers learn the published state from the leader's events. So after a change of leader only real changes are published.
+ * Tracks which routers are online. Every member receives every heartbeat and keeps its own record, so a new leader is
+ * up to date immediately. For each router, the record holds both the *seen* state and the *published* state. The leader
+ * publishes the differences, and followers learn the published state from the leader's events. A new leader therefore
+ * publishes only real changes.
  *
- * Silence is counted in time during which this member *listened*. While its process stands still, its connection is lost, or
- * messages wait in its queues, it hears no heartbeats, and that says nothing about the routers. Pure: the caller passes in
- * the time.
+ * A router's silence is measured on the *listening clock*, which advances only while this member can receive
+ * heartbeats. It stops while the process is stalled, the connection is lost or messages wait in queues, because missing
+ * heartbeats then prove nothing about the routers. This module is pure: the caller passes in the time.
  */
 import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
@@ -18,11 +19,11 @@ import type { Holding } from './objections.js';
 
 export interface PresenceOptions {
   readonly heartbeatMs: number;
-  /** Heartbeats that may be missing before a router counts as away. */
+  /** Number of missed heartbeats after which a router counts as away. */
   readonly heartbeatsMissedMax: number;
-  /** Time for routers to come back after this controller itself was cut off. */
+  /** Grace period for routers to reconnect after this controller itself was disconnected. */
   readonly reconnectGraceMs: number;
-  /** Bound on remembered routers; the absent one that was silent longest is forgotten first. */
+  /** Maximum number of tracked routers. The offline router that has been silent longest is evicted first. */
   readonly routersMax: number;
 }
 
@@ -35,12 +36,12 @@ export interface Transition {
 interface Seen {
   readonly id: string;
   online: boolean;
-  /** Known from before this controller started, and not heard since. */
+  /** Whether the router is known only from before this controller started, and has sent nothing since. */
   recalled: boolean;
-  /** The state that readers of events know; null if this member knows of no event. */
+  /** The online state that was last published in an event. Null if this member knows of no such event. */
   published: boolean | null;
   heardAt: number;
-  /** The same moment on the clock of listening. */
+  /** `heardAt` on the listening clock. */
   silentSince: number;
   incarnation: number;
   version: string;
@@ -48,7 +49,7 @@ interface Seen {
   controller: string | null;
   scope: 'whole' | 'own';
   position: Position | null;
-  /** The first position that this controller heard from the router. */
+  /** The first position that the router reported to this controller. */
   first?: Position | null;
   endpoints: Position | null;
   clusterId: string | null;
@@ -56,35 +57,44 @@ interface Seen {
   refused: WireError | null;
   left: boolean;
   counters: Readonly<Record<string, number>>;
-  /** Positions of model and list at the last heartbeat, which the router should have reached by the next. */
+  /**
+   * The controller's positions of the model and of the list of controllers at the router's last heartbeat. The router
+   * should have reached them by its next heartbeat.
+   */
   expected: { readonly model: Position | null; readonly endpoints: Position | null };
   /** Position of the model in the answer to the router's hello, and the time of that answer. */
   told: { readonly model: Position | null; readonly atMs: number } | null;
   /**
-   * Whether the last heartbeat showed that the router keeps up. Under constant writes, no router ever holds the very newest
-   * change.
+   * Whether the last heartbeat showed that the router keeps up. Comparing positions is not enough, because under
+   * constant writes no router ever has the very newest change.
    */
   follows: boolean;
-  /** Whether a heartbeat is overdue, so that the last one says nothing about the present. */
+  /** Whether a heartbeat is overdue, in which case the data from the last heartbeat is stale. */
   isOverdue: boolean;
   indexTypes: readonly IndexType[] | null;
   /** The router's last report of its contents. */
   report: ContentsReport | null;
-  /** Absent if the router's program does not report. */
+  /** What the router's program has applied. Absent if the program does not report this. */
   applied?: Applied;
-  /** The previous process of a router that was online when another said hello under its id, and how often it was heard since. */
+  /**
+   * The process that was online under this id when another process sent a hello, and the number of heartbeats that the
+   * earlier process has sent since.
+   */
   before: { readonly incarnation: number; heard: number } | null;
-  /** The later of two processes with this id; it is refused while the first is online. */
+  /** Incarnation of the later of two processes with this id. It is refused while the first process is online. */
   twin: number | null;
 }
 
-/** Routers vary the interval of their heartbeats by a tenth. */
+/** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
 const overdueHeartbeats = 1.3;
 
-/** A router without a session sends only hellos, older ones at intervals of up to 15 s. */
+/**
+ * How long the model that a router reported is still taken into account if the router is not online. A router without a
+ * session sends only hellos, and older versions send them up to 15 s apart.
+ */
 const holdingKnownMs = 20_000;
 
-/** Messages that prove that a process is alive; a single one may have been under way when the process ended. */
+/** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
 
 /** Number of routers in each state: online and up to date, online and behind, refused, and away. */
@@ -95,28 +105,31 @@ export interface RouterStates {
   readonly away: number;
 }
 
-/** Present positions of the controllers. */
+/** The controller's current positions, against which the positions of routers are compared. */
 export interface Standing {
   readonly model: Position | null;
   readonly endpoints: Position | null;
   readonly contentsOf?: (claim: Claim) => RouterView['contents'];
 }
 
-/** The position that an online router names. */
+/** The position that an online router reports. */
 export interface Claim {
   readonly id: string;
   readonly position: Position;
-  /** The router was on this timeline before this controller first heard it, so it may hold changes that the cluster lost. */
+  /**
+   * Whether the router was already on this timeline when it first contacted this controller. If so, it may have changes
+   * that the cluster has lost.
+   */
   readonly isInherited: boolean;
 }
 
-/** How far one router has come with the changes. */
+/** How far one router has got in receiving and applying changes. */
 export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
-  /** `unheard`: known from before this controller started, and its first heartbeat is not due yet. */
+  /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
   readonly presence: 'online' | 'offline' | 'unheard';
 }
 
-/** A router that has not taken the new history after this many heartbeats is told again. */
+/** A router that has not switched to a new timeline after this many heartbeat intervals is notified again. */
 const heartbeatsToComeOver = 6;
 
 export class Presence {
@@ -126,11 +139,11 @@ export class Presence {
   #ids: readonly string[] | null = null;
   /** Routers whose seen state differs from the published one. */
   readonly #differing = new Set<Seen>();
-  /** Time for which this member has listened; it stops while the member does not listen. */
+  /** The listening clock: the total time during which this member could receive messages. */
   #listenedMs = 0;
-  /** Everything sent to this member before this moment has been heard. */
+  /** All messages that were sent to this member before this time have been processed. */
   #listenedUntil: number | null = null;
-  /** Moment on the clock of listening from which silence counts. */
+  /** Time on the listening clock from which the silence of routers is counted. */
   #silenceCountsFrom = 0;
 
   constructor(options: PresenceOptions) {
@@ -147,14 +160,17 @@ export class Presence {
     return count;
   }
 
-  /** How many there are in each state. */
+  /** Counts the routers in each state. */
   states(standing: Standing): RouterStates {
     const states = { 'in-sync': 0, behind: 0, refused: 0, away: 0 };
     for (const seen of this.#routers.values()) states[stateOf(seen, standing)] += 1;
     return states;
   }
 
-  /** Records a hello to any controller; `refused` is the answer that this one would give, `model` its position. */
+  /**
+   * Records a hello that was sent to any controller. `refused` is the refusal that this controller would answer with,
+   * and `model` is the position of its model.
+   */
   hello(hello: HelloRequest, refused: WireError | null, nowMs: number, model: Position | null = null): void {
     const seen = this.#hear(hello.router, nowMs, false);
     if (seen === null) return;
@@ -178,15 +194,18 @@ export class Presence {
     this.#compare(seen);
   }
 
-  /** Whether the hello comes from a copy of an online router. Otherwise both would take turns under one id. */
+  /**
+   * Whether the message comes from a second process with the id of an online router. If such a process were not
+   * refused, the two would keep replacing each other.
+   */
   isTwin({ router, incarnation }: Pick<HelloRequest, 'router' | 'incarnation'>): boolean {
     const seen = this.#routers.get(router);
     return seen?.online === true && seen.twin === incarnation;
   }
 
   /**
-   * A hello refused by this controller, which another one may accept. The router counts as online only after its own
-   * heartbeat.
+   * Records a hello that this controller refuses but another controller may accept. The router counts as online only
+   * after it has sent a heartbeat.
    */
   elsewhere(hello: HelloRequest, refusal: WireError, nowMs: number): void {
     const seen = this.#hear(hello.router, nowMs, false);
@@ -210,12 +229,18 @@ export class Presence {
     this.#ids = null;
   }
 
-  /** The refusal of a router, whose heartbeats are then ignored. Null if it is accepted; undefined if it is unknown. */
+  /**
+   * Returns the refusal of a router whose heartbeats are ignored, null for an accepted router, or undefined for an
+   * unknown one.
+   */
   refusalOf(router: string): WireError | null | undefined {
     return this.#routers.get(router)?.refused;
   }
 
-  /** Returns a reason for the router to say hello again, because it seems to miss something without knowing; or null. */
+  /**
+   * Records a heartbeat. If the router should send a new hello, because it seems to have missed something without
+   * noticing, returns the reason. Otherwise returns null.
+   */
   heartbeat(heartbeat: Heartbeat, standing: Standing, nowMs: number): string | null {
     if (this.isTwin(heartbeat)) return twinSentence;
     const seen = this.#hear(heartbeat.router, nowMs, true);
@@ -225,7 +250,7 @@ export class Presence {
     if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
       before.heard += 1;
       if (heartbeat.leaving === true || before.heard < heardToLive) return null;
-      // The first process keeps the id; the second is told so at its next hello.
+      // The first process keeps the id. The second process is refused at its next hello.
       Object.assign(seen, { twin: seen.incarnation, incarnation: heartbeat.incarnation, before: null });
       return twinSentence;
     }
@@ -263,8 +288,8 @@ export class Presence {
   }
 
   /**
-   * Whether the router was told of the model's present history and is still taking the whole model, which may take a while
-   * for thousands of routers.
+   * Whether the router has been notified of the model's current timeline and is still loading the whole model. This can
+   * take a while when thousands of routers load it.
    */
   #isComingOver({ told, position }: Seen, model: Position | null, nowMs: number): boolean {
     if (told === null || told.model === null || model === null || position === null) return false;
@@ -272,23 +297,28 @@ export class Presence {
     return isOfAnother && nowMs - told.atMs < this.#options.heartbeatMs * heartbeatsToComeOver;
   }
 
-  /** The leader published this (or this member itself did). */
+  /** Records that a leader, possibly this member, has published the router's online state. */
   published(router: string, online: boolean): void {
     const seen = this.#routers.get(router);
-    // The next heartbeat of a recalled router tells whether it is there; until then, this member must not contradict.
+    // Ignore events about a recalled router. Until its next heartbeat shows whether it is online, this member must not
+    // publish anything that contradicts the event.
     if (seen === undefined || seen.recalled) return;
     seen.published = online;
     this.#compare(seen);
   }
 
-  /** This member was cut off, and routers may have been, too. The routers get time to come back. */
+  /**
+   * Starts the grace period for routers to reconnect. Call this when this member was disconnected, because the routers
+   * may have been disconnected too.
+   */
   listenAgain(): void {
     this.#silenceCountsFrom = this.#listenedMs + this.#options.reconnectGraceMs;
   }
 
   /**
-   * Everything sent to this member before `untilMs` has been heard. Call this several times per heartbeat interval. After a
-   * longer pause only a part of it counts as listening, and after a very long one, routers get time to come back.
+   * Records that all messages sent to this member before `untilMs` have been processed, and marks silent routers as
+   * offline. Call this several times per heartbeat interval. A longer gap between calls counts only partly as listening
+   * time, and a very long gap starts the grace period for reconnects.
    */
   listened(untilMs: number): void {
     const { heartbeatMs, heartbeatsMissedMax } = this.#options;
@@ -305,7 +335,7 @@ export class Presence {
     }
   }
 
-  /** Changes that the leader has to publish now. Call `published` for each afterwards. */
+  /** Returns the transitions that the leader has to publish. Call `published` for each of them afterwards. */
   unpublished(nowMs: number): readonly Transition[] {
     return [...this.#differing].map((seen) => ({
       router: seen.id,
@@ -318,7 +348,7 @@ export class Presence {
     return this.#routers.get(router)?.report ?? null;
   }
 
-  /** The report of an online router's program. */
+  /** Returns what the router's program has applied, if the router is online. */
   appliedOf(router: string): Applied | undefined {
     const seen = this.#routers.get(router);
     return seen?.online === true ? seen.applied : undefined;
@@ -331,7 +361,10 @@ export class Presence {
     return count;
   }
 
-  /** All known routers, by id. A router whose contents differ from the model has reached none of its positions. */
+  /**
+   * Yields the progress of all known routers, ordered by id. A router whose contents differ from the model is given no
+   * position, so that it does not count as having reached any change.
+   */
   *progress({ contentsOf }: Standing): Generator<Progress> {
     const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
     for (const seen of this.#sortedIds().flatMap((id) => this.#routers.get(id) ?? [])) {
@@ -352,12 +385,12 @@ export class Presence {
     return states;
   }
 
-  /** Whether the router's last message was a goodbye. */
+  /** Whether the router announced its shutdown in its last message. */
   hasLeft(router: string): boolean {
     return this.#routers.get(router)?.left ?? false;
   }
 
-  /** Adds routers that were heard before this controller started; they count as away until they are heard again. */
+  /** Adds the routers that were known before this controller started. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
     for (const { id, version, heardAt } of known) {
       if (this.#routers.has(id)) continue;
@@ -366,7 +399,7 @@ export class Presence {
     }
   }
 
-  /** The last `limit` that were heard. */
+  /** Returns the `limit` routers with the most recent contact. */
   lastHeard(nowMs: number, now: number, limit: number): readonly KnownRouter[] {
     return [...this.#routers.values()]
       .sort((one, other) => other.heardAt - one.heardAt)
@@ -374,7 +407,7 @@ export class Presence {
       .map(({ id, version, heardAt }) => ({ id, version, heardAt: Math.round(now - (nowMs - heardAt)) }));
   }
 
-  /** Positions of the online routers, by their last heartbeat. */
+  /** Yields the positions of the online routers, as of their last heartbeat. */
   *positions(): Generator<Claim> {
     for (const seen of this.#routers.values()) {
       const claim = claimOf(seen);
@@ -382,7 +415,9 @@ export class Presence {
     }
   }
 
-  /** What the routers hold that were heard lately, and are neither refused nor stopped. */
+  /**
+   * Yields what each router reported about its model, if it was recently in contact and is neither refused nor stopped.
+   */
   *holdings(nowMs: number): Generator<Holding> {
     for (const seen of this.#routers.values())
       if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
@@ -417,9 +452,11 @@ export class Presence {
   }
 
   /**
-   * Finds or adds the record of a router. A router first heard by a heartbeat was online before this member listened, so its
-   * presence is published already. A router first heard by a hello may be new: publishing it twice does no harm, but leaving
-   * it out would.
+   * Finds or adds the record of a router, and updates its time of last contact.
+   *
+   * If the first message from a router is a heartbeat, the router was online before this member started listening, so
+   * its presence has already been published. If the first message is a hello, the router may be new. Its presence is
+   * then published, because a duplicate event is harmless and a missing event is not.
    */
   #hear(id: string, nowMs: number, byHeartbeat: boolean): Seen | null {
     const known = this.#routers.get(id);
@@ -463,7 +500,7 @@ export class Presence {
     return seen;
   }
 
-  /** The clock of listening at a moment not before it was set last. */
+  /** Converts `nowMs` to the listening clock. `nowMs` must not be earlier than the last call of `listened`. */
   #listeningAt(nowMs: number): number {
     const sinceMs = this.#listenedUntil === null ? 0 : nowMs - this.#listenedUntil;
     return this.#listenedMs + Math.min(Math.max(0, sinceMs), this.#options.heartbeatMs / 2);
@@ -474,7 +511,10 @@ export class Presence {
     return this.#ids;
   }
 
-  /** An absent router that was never published as online needs no event. */
+  /**
+   * Records whether the router's state needs to be published. An offline router that was never published as online
+   * needs no event.
+   */
   #compare(seen: Seen): void {
     if (seen.online === (seen.published === true)) this.#differing.delete(seen);
     else this.#differing.add(seen);
@@ -508,7 +548,7 @@ function syncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, '
   if (claim === null) return { inSync: false };
   const contents = contentsOf?.(claim);
   if (contents !== undefined) return { inSync: false, contents };
-  // A router on another history holds another model, whatever its index.
+  // A router on another timeline has a different model, whatever its index.
   if (model !== null && !comparable(claim.position, model)) return { inSync: false };
   return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(claim.position, model) };
 }
@@ -537,9 +577,10 @@ function awaySentence(seen: Seen, nowMs: number): string {
 }
 
 /**
- * Whether a router at `held` has come at least half the way from the model's position at its last heartbeat to the present one.
- * Reaching the earlier position proves nothing: a router that was frozen there has reached it too. A router on an older history
- * has not kept up, because it must first learn of the new one.
+ * Whether a router at `held` has covered at least half the distance from `before` to `now`, which are the model's
+ * positions at the router's previous heartbeat and at present. Reaching `before` proves nothing, because a router that
+ * froze there has reached it too. A router on an older timeline has not kept up, because it must first learn of the new
+ * timeline.
  */
 function keptUp(held: Position | null, before: Position | null, now: Position | null): boolean {
   if (held === null || before === null || isBehind(held, before)) return false;

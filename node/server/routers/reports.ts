@@ -1,4 +1,7 @@
-/** The leader's use of the reports in heartbeats: events about rejections, and prompting routers whose report is awaited. */
+/**
+ * Handles the reports in routers' heartbeats on the leader. It publishes events when a router rejects a change, and
+ * prompts routers whose report a client is waiting for.
+ */
 import type { ApplyState } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
@@ -15,19 +18,19 @@ export interface RouterReportsOptions {
   readonly publishEvent: (
     event: Pick<RouterEvent, 'namespace' | 'event_type' | 'router_id' | 'router_online' | 'message'>,
   ) => void;
-  /** Tells a router to say hello again. Routers of all versions then name their position. */
+  /** Asks a router to send a new hello. Routers of all versions report their position in it. */
   readonly nudge: (router: string, reason: string) => void;
   readonly now: () => number;
 }
 
 /** A router is prompted at most once in this time, however many clients wait. */
 const promptEveryMs = 1_000;
-/** Routers prompted for one request; the next request continues with the others. */
+/** Maximum number of routers that one request prompts. The next request continues with the others. */
 const promptsAtOnceMax = 1_000;
 
 export class RouterReports {
   readonly #options: RouterReportsOptions;
-  /** The published rejections of each router that has any. A new leader publishes standing rejections again. */
+  /** The published rejections of each router that has any. A new leader publishes unresolved rejections again. */
   readonly #published = new Map<string, readonly Rejection[]>();
   readonly #promptedAtMs = new Map<string, number>();
   #rejections = 0;
@@ -59,10 +62,12 @@ export class RouterReports {
     }
   }
 
-  /** As leader, after a heartbeat of the router. */
+  /**
+   * Publishes an event if the router has new rejections, or none any more. The leader calls this after each heartbeat.
+   */
   heard(router: string): void {
     const applied = this.#options.presence.appliedOf(router);
-    // A program that is still applying its first model has not said yet whether earlier rejections stand.
+    // A program that is still applying its first model has not yet reported whether its earlier rejections persist.
     if (applied === undefined || applied.position === null) return;
     const before = this.#published.get(router);
     if (applied.rejected.length === 0) {

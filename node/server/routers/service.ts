@@ -1,7 +1,8 @@
 /**
- * The service for routers on NATS. Every member hears every hello and heartbeat and tracks presence; any member answers
- * (`answers.ts`); only the leader publishes events, broadcasts the list of controllers and accepts alerts. The service reads
- * the controller's state through functions in its options, and changes only its own memory.
+ * The router service on NATS. Every member receives every hello and heartbeat, and tracks which routers are online. Any
+ * member answers requests (`answers.ts`). Only the leader publishes events, broadcasts the list of controllers and
+ * accepts alerts. The service reads the controller's state through functions in its options, and changes only its own
+ * memory.
  */
 import { parseJson } from '../../../messaging/api-client.js';
 import { compiled } from '../../../messaging/compiled-schema.js';
@@ -64,7 +65,7 @@ class NatsRouterService implements RouterService {
   /** Set while a ping to the server has no answer yet. */
   #asking: { readonly atMs: number } | null = null;
   #stopped = false;
-  /** Number of routers and time at the last write. */
+  /** Number of known routers when they were last written to disk, and the time of that write. */
   #written = { count: 0, atMs: 0 };
 
   constructor(options: RouterServiceOptions) {
@@ -103,7 +104,7 @@ class NatsRouterService implements RouterService {
     const controllers = this.#options.endpoints()?.controllers.map(({ id }) => id);
     const isGone = (id: string | null): boolean =>
       id !== null && (controllers?.includes(id) === false || this.#options.isSilent?.(id) === true);
-    // A router names the controller that answered its last hello, which may have been removed or have failed since.
+    // A router reports the controller that answered its last hello, which may have been removed or have failed since.
     return this.#presence
       .view(this.#standing(), this.#now(), after, limit)
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
@@ -155,7 +156,8 @@ class NatsRouterService implements RouterService {
       }
       const was = this.#presence.refusalOf(entity.id);
       const refusal = refusalByModel(entity.id, this.#options.model);
-      // A router that is away, or speaks another version, gets the refusal with its next hello.
+      // Notify the router only if it was just disabled or enabled. A router that is away, or that is refused for its
+      // version, gets the refusal with its next hello.
       const isNews = refusal === null ? was?.code === 'hello-refused' : was === null;
       if (!isNews) continue;
       if (refusal !== null) this.#presence.refuse(entity.id, refusal);
@@ -184,7 +186,7 @@ class NatsRouterService implements RouterService {
     this.#messages.stop();
   }
 
-  // ---- what every member hears
+  // ---- messages that every member receives
 
   #subscribeAll(): void {
     const { subjects } = this.#options;
@@ -201,7 +203,7 @@ class NatsRouterService implements RouterService {
       this.#messages.subscribe(subjects.routerRequests('alert'), (message) =>
         this.#messages.observe(message, () => this.#onAlert(message)),
       ),
-      // Events of the leader arrive in order, and are not dropped in favour of routers' messages.
+      // The leader's events bypass the queue, so that they stay in order and are not dropped when routers fill it.
       this.#options.connection.subscribe(subjects.event('router.>'), {
         callback: (error, message) => {
           if (error === null) this.#messages.handle(() => this.#onRouterEvent(message));
@@ -222,7 +224,7 @@ class NatsRouterService implements RouterService {
     const now = this.#now();
     const isTwin = this.#presence.isTwin(hello);
     if (refusal !== null && namesOthers(refusal)) return this.#presence.elsewhere(hello, refusal, now);
-    // A hello from a copy does not change the record of the original router.
+    // A hello from a second process with the same id must not change the record of the original router.
     if (!isTwin) this.#presence.hello(hello, refusal, now, this.#options.model.position());
     if (refusal === null) this.#refusedAt.delete(hello.router);
     else if (
@@ -258,7 +260,10 @@ class NatsRouterService implements RouterService {
     if (reason !== null) this.#nudge(heartbeat.router, reason);
   }
 
-  /** A router that is followed and accepted was looked up before; the model says when that changes (`changed`). */
+  /**
+   * Returns the refusal if the router is disabled. The lookup in the model is skipped for a router that is already
+   * tracked and accepted, because `changed` is called when its entity changes.
+   */
   #disabled(router: string): WireError | null {
     return this.#presence.refusalOf(router) === null ? null : refusalByModel(router, this.#options.model);
   }
@@ -272,13 +277,16 @@ class NatsRouterService implements RouterService {
     this.#options.connection.publish(this.#options.subjects.routerDirect(router), JSON.stringify(direct));
   }
 
-  /** Only the leader accepts and answers alerts. The router repeats an alert without an answer. */
+  /**
+   * Handles an alert from a router. Only the leader accepts and answers alerts, and the router retries until it gets an
+   * answer.
+   */
   #onAlert(message: Msg): void {
     if (!this.#options.isLeader()) return;
     try {
       const alert = validate(routerAlertSchema, parseJson(message), 'invalid-request', 'the alert');
       this.#messages.checkSender(message, alert.router);
-      // Alerts of a refused router are dropped, but answered, so that it does not repeat them.
+      // Alerts of a refused router are dropped. They are still answered, so that the router does not retry.
       if (refusalByModel(alert.router, this.#options.model) === null) this.#publishAlert(alert);
       else this.#counters.refused += 1;
     } catch (error) {
@@ -310,7 +318,7 @@ class NatsRouterService implements RouterService {
     });
   }
 
-  // ---- who was heard before
+  // ---- routers known from earlier runs
 
   #recallKnown(): void {
     const now = Date.now();
@@ -335,7 +343,7 @@ class NatsRouterService implements RouterService {
     if (this.#now() - this.#written.atMs > (isNew ? limits.knownWriteSoonMs : limits.knownWriteEveryMs))
       this.#writeKnown();
     this.#answers.serve(this.#options.serves());
-    // Without a connection nothing can be heard, and events would be sent late.
+    // Without a connection, no heartbeats can arrive, and events would be sent late.
     if (!this.#isConnected) return;
     this.#listen();
     if (this.#options.isLeader()) {
@@ -347,8 +355,9 @@ class NatsRouterService implements RouterService {
   }
 
   /**
-   * Measures how far messages have been heard. A connection delivers in order, so when the server answers a ping, all
-   * earlier messages have arrived. A heartbeat that waits in a queue is therefore never mistaken for silence.
+   * Pings the server to find out up to which time all messages have been received. A connection delivers in order, so
+   * all earlier messages have arrived when the server answers. A heartbeat that waits in a queue is therefore never
+   * mistaken for silence.
    */
   #listen(): void {
     if (this.#asking !== null) return;
@@ -363,7 +372,7 @@ class NatsRouterService implements RouterService {
     const unanswered = (): void => {
       if (this.#asking === asking) this.#asking = null;
     };
-    // Queue this behind the messages that arrived before the answer and are not read yet.
+    // Process the server's answer only after the messages that arrived before it and are still queued.
     const received = (): void => {
       if (!this.#messages.afterArrived(answered)) unanswered();
     };
@@ -384,7 +393,10 @@ class NatsRouterService implements RouterService {
     }
   }
 
-  /** Broadcasts the list when it has changed, and once as a new leader, because the old leader may have missed it. */
+  /**
+   * Broadcasts the list of controllers when it has changed. A new leader also broadcasts it once, because the previous
+   * leader may have failed to.
+   */
   #broadcastEndpoints(): void {
     const list = this.#options.endpoints();
     if (list === null) return;

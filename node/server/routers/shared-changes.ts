@@ -1,4 +1,4 @@
-/** Keeps encoded answers with changes, because after a reconnect many routers miss exactly the same changes. */
+/** Caches encoded answers with changes, because after a reconnect many routers miss exactly the same changes. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { type Position, relateTimelines } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -22,7 +22,7 @@ export class SharedChanges {
   }
 
   /**
-   * The encoded changes after `after`, the router's position.
+   * Returns the encoded changes that follow `after`, which is the router's position.
    * @throws QuorateError `behind`, `timeline-conflict` or `snapshot-required`
    */
   after(after: Position): Uint8Array {

@@ -1,4 +1,7 @@
-/** Encodes the difference between the previous timeline and the present one once, because all routers ask for it at once. */
+/**
+ * Caches the encoded difference between the previous timeline and the current one, because all routers ask for it at
+ * once.
+ */
 import { isSamePosition, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import type { SyncReply } from '../../../messaging/schemas/router.js';

@@ -1,8 +1,8 @@
 /**
- * Builds the model in pages once for all routers that ask at about the same time, because after a mass reconnect a thousand
- * routers want the same bytes. Every page of one model has the same position, and the cursor names the model and the page.
- * Routers that follow their own part share pages with all routers that the same policies select; only the router's own
- * entity is added in front.
+ * Builds the pages of the model once for all routers that ask at about the same time, because after a mass reconnect a
+ * thousand routers want the same bytes. All pages of one built model have the same position, and a cursor identifies
+ * both the model and the page. Routers that follow only their own part share pages with all routers that are selected
+ * by the same policies. Only the router's own entity is prepended.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
@@ -17,7 +17,7 @@ import { type Search, weightOf } from './slices.js';
 export interface SharedModelOptions {
   readonly reader: RouterModelReader;
   readonly controller: string;
-  /** Lets other work have its turn. */
+  /** Yields to the event loop. */
   readonly yieldTurn: () => Promise<void>;
   readonly now: () => number;
   readonly limits?: Partial<Pick<ServiceLimits, 'replyBytesMax' | 'modelReuseMs' | 'modelKeepMs' | 'sliceEntities'>>;
@@ -39,23 +39,23 @@ interface BuiltModel {
   /** The source of the pages. Null after it was released; finished pages are still served. */
   copy: { readonly entities: ReadonlyMap<string, Entity>; readonly index: PartIndex } | null;
   whole: Pages | null;
-  /** Parts by the policies of their routers; a cursor refers to a part by its place here. */
+  /** Pages of each part, keyed by the policies of its routers. A cursor refers to a part by its index in this map. */
   readonly parts: Map<string, Pages>;
   readonly builtAt: number;
   usedAt: number;
 }
 
 interface Pages {
-  /** Number of the part in a cursor; -1: the whole model. */
+  /** Index of the part in a cursor, or -1 for the whole model. */
   readonly number: number;
-  /** Encoded items of each page, without the surrounding list. */
+  /** The encoded items of each page, without the enclosing array brackets. */
   readonly bodies: Promise<readonly Uint8Array[]>;
 }
 
 export class SharedModel {
   readonly #options: SharedModelOptions;
   readonly #limits;
-  /** Oldest first. */
+  /** The built models, oldest first. */
   #kept: BuiltModel[] = [];
   #building: Promise<BuiltModel> | null = null;
   #built = 0;
@@ -66,12 +66,12 @@ export class SharedModel {
     this.#limits = { ...limits, ...options.limits };
   }
 
-  /** Models copied since the start. */
+  /** Number of models built since the start. */
   get built(): number {
     return this.#built;
   }
 
-  /** Parts encoded since the start: one for all routers that the same policies select. */
+  /** Number of parts encoded since the start. Routers that are selected by the same policies share one part. */
   get partsBuilt(): number {
     return this.#partsBuilt;
   }
@@ -94,7 +94,7 @@ export class SharedModel {
     return this.#page(model, pages, Number(number), null);
   }
 
-  /** Releases models that nobody reads any more. */
+  /** Releases models that have not been requested recently, and large copies that are too old for reuse. */
   expire(): void {
     const now = this.#options.now();
     this.#kept = this.#kept.filter((each) => now - each.usedAt <= this.#limits.modelKeepMs);
@@ -120,7 +120,8 @@ export class SharedModel {
       pages = { number: model.parts.size, bodies: this.#encode(index.joinedBy(policies)) };
       model.parts.set(key, pages);
     }
-    // Configs get pages in front of the shared ones, so that a config for each router does not end the sharing.
+    // Put configs on separate pages before the shared ones, so that routers with their own configs still share the
+    // rest.
     for (const group of withConfigs && found !== null ? index.configGroups(found) : []) {
       const rest: Pages = pages;
       pages = model.parts.get(group.key) ?? {
@@ -162,13 +163,16 @@ export class SharedModel {
     if (atLeast !== undefined && comparable(atLeast, newest.position) && newest.position.index < atLeast.index)
       return null;
     const isYoung = this.#options.now() - newest.builtAt <= this.#limits.modelReuseMs;
-    // A router with an older model must be able to fetch the changes since then.
+    // Reuse an older model only if the router can still fetch the changes since its position.
     return isYoung && this.#options.reader.changesAfter(newest.position.index, 1) !== 'snapshot-required'
       ? newest
       : null;
   }
 
-  /** Waits for a model that is being built already, and builds another only if the first is too old for this request. */
+  /**
+   * Builds a model, or waits for the build in progress. Builds a second one only if the result is too old for this
+   * request.
+   */
   async #buildFor({ atLeast }: Wanted): Promise<BuiltModel> {
     const built = await this.#build();
     const isTooEarly =

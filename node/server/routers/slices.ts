@@ -1,14 +1,18 @@
-/** Cuts work on a whole model into slices, between which the controller sends its heartbeats and answers requests. */
+/**
+ * Splits work on a whole model into slices, so that the controller can send heartbeats and answer requests in between.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { serviceLimits as limits } from './limits.js';
 
-/** The number of usual entities that one of this kind counts for: a config or its type may have 64 KiB. */
+/** How much an entity of this kind counts toward the size of a slice. Configs and their types can be up to 64 KiB. */
 export function weightOf(kind: string): number {
   return kind === 'config' || kind === 'configType' ? 50 : 1;
 }
 
-/** Entities that are found while the caller iterates. Null asks the caller to end the slice, after a long search without a result. */
+/**
+ * A lazy search for entities. It yields null after a long stretch without a result, to make the caller end the slice.
+ */
 export type Search = Iterable<Entity | null>;
 
 export async function inSlices(entities: Search, work: (entity: Entity) => void): Promise<void> {

@@ -16,13 +16,15 @@ export class Throttle {
     this.#at = options.now();
   }
 
-  /** Takes `amount` and returns 0, or takes nothing and returns the milliseconds until the next attempt. */
+  /**
+   * Consumes `amount` tokens and returns 0. If there are too few, consumes none and returns the milliseconds to wait.
+   */
   take(amount: number): number {
     const { perSecondMax, now } = this.#options;
     const at = now();
     this.#left = Math.min(perSecondMax, this.#left + ((at - this.#at) / 1000) * perSecondMax);
     this.#at = at;
-    // An amount above one second's worth passes when the bucket is full; otherwise it would never pass.
+    // An amount that exceeds the size of the bucket is allowed when the bucket is full, or it could never be sent.
     if (amount <= this.#left || this.#left === perSecondMax) {
       this.#left -= amount;
       return 0;
