@@ -1,4 +1,4 @@
-/** The context of one controller: its settings, clock, message bus, storage and state, and where it reports. */
+/** The context of one controller: its settings, clock, connections, storage, state, log, events and alarms. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
@@ -27,7 +27,7 @@ export interface Connections {
   readonly service: NatsConnection;
 }
 
-/** What a controller is given: by `run.ts` in production, and by the simulator. */
+/** The dependencies of a controller. `run.ts` provides them in production, and the simulator in tests. */
 export interface ControllerOptions {
   readonly config: ControllerConfig;
   readonly version: string;
@@ -41,11 +41,14 @@ export interface ControllerOptions {
   readonly removed: boolean;
   /** Address of the HTTP server for health and metrics. */
   readonly httpAddress: string | null;
-  /** Called after a fatal error; the process ends. */
+  /** Called after a fatal error, to end the process. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** A part takes the whole context, or names the fields that it uses. */
+/**
+ * What the components of a controller share. A component takes either the whole context or only the fields that it
+ * uses.
+ */
 export interface Context extends ControllerOptions {
   readonly cluster: string;
   readonly nodeId: string;
@@ -58,7 +61,7 @@ export interface Context extends ControllerOptions {
   readonly subjects: Subjects;
   /** The connection for everything but Raft: `connections.service`. */
   readonly connection: NatsConnection;
-  /** Asks the API of other controllers. */
+  /** Client for the API of other controllers. */
   readonly client: ApiClient;
   readonly transport: NatsTransport;
   readonly signals: Signals;

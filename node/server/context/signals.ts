@@ -1,6 +1,6 @@
 /**
- * Events inside one controller. They let a part inform others that are built after it. Listeners run at once, in the order in
- * which they were added, and an error in one reaches the sender.
+ * Events inside one controller. They let a component notify components that are constructed after it. Listeners run
+ * synchronously, in the order in which they were added, and an exception in a listener propagates to the emitter.
  */
 import { EventEmitter } from 'node:events';
 import type { Timeline } from '../../../messaging/position.js';
@@ -20,9 +20,12 @@ export interface SignalTypes {
   snapshotInstalled: [index: number];
   applied: [entries: readonly AppliedEntry[]];
   leadership: [leadership: Leadership];
-  /** This cluster begins or ceases to stand aside for another one of its name. */
+  /** This cluster starts or stops standing aside for another cluster with the same name. */
   rivalsChanged: [];
-  /** A linearizable read was answered here: the model is current, and so is the leadership if this controller leads. */
+  /**
+   * A linearizable read has completed on this controller. Its model is therefore current, and if it is the leader, its
+   * leadership is confirmed.
+   */
   caughtUp: [];
   /** Another process publishes its status under this controller's id. */
   twinHeard: [status: NodeStatus];
@@ -32,9 +35,9 @@ export interface SignalTypes {
   otherVersion: [from: string, theirs: VersionRange];
   /** This controller has published an event that is not a change of the model. */
   eventPublished: [text: string];
-  /** The status is to be published soon. */
+  /** The status has changed, and should be published soon. */
   statusChanged: [];
-  /** The status is to be published at once. */
+  /** The status must be published immediately. */
   statusDue: [];
 }
 

@@ -12,17 +12,19 @@ const servingStates: ReadonlySet<NodeState> = new Set(['member', 'standalone', '
 export class ControllerState {
   now: NodeState;
   /**
-   * The cluster that this blank controller was told to join. A restart may forget it, because the controller has promised
-   * nothing yet.
+   * Id of the cluster that this blank controller was invited to join. It is not persisted, because the controller has
+   * promised nothing yet.
    */
   preparedFor: string | null = null;
-  /** The generation that it was invited in. */
+  /** The generation of this controller's id, as given in the invitation. */
   preparedGeneration: number | undefined;
 
   /** Whether this controller leads a cluster, or serves alone. */
   isLeading = false;
 
-  /** Set with the state `damaged` if the files are gone and the model in this process is intact. */
+  /**
+   * True in the state `damaged` if the files of the data directory are gone but the model in this process is intact.
+   */
   hasLostFiles = false;
 
   readonly #storage: Storage;
@@ -42,7 +44,7 @@ export class ControllerState {
     return servingStates.has(this.now);
   }
 
-  /** The error code for requests that need a model, in a controller that has none. */
+  /** The error code with which this controller refuses requests that need a model while it has none. */
   get absence(): (typeof absences)[number] | 'data-dir-lost' | 'not-a-member' {
     if (this.hasLostFiles) return 'data-dir-lost';
     return absences.find((each) => each === this.now) ?? 'not-a-member';
@@ -52,7 +54,7 @@ export class ControllerState {
     return this.#storage.raft.identity()?.clusterId ?? this.preparedFor;
   }
 
-  /** The generation of this directory's id; undefined unless the id was readmitted for it. */
+  /** The generation of this controller's id. It is undefined unless the id was joined again after a removal. */
   generation(): number | undefined {
     return this.#storage.raft.identity()?.generation ?? this.preparedGeneration;
   }
@@ -62,7 +64,7 @@ export class ControllerState {
     return this.#storage.model.meta()?.position.timeline ?? null;
   }
 
-  /** The newest timeline of the log known here: see `logTimeline` of the status. */
+  /** The newest log timeline that this controller knows of. See `logTimeline` in the status. */
   logTimeline(): Timeline | null {
     return this.#storage.raft.removedMark()?.leftBehindBy ?? this.#storage.model.meta()?.logTimeline ?? null;
   }

@@ -1,10 +1,10 @@
 /**
- * The history of events. Each controller keeps the events that it publishes and hears in a file of its own, and reads from
- * the others what it missed, so that any of them can answer, also without a leader. Changes of the model are in the model's
- * journal already and are read from there.
+ * The history of events. Each controller stores the events that it publishes or receives in its own file, and fetches
+ * the events that it missed from the other controllers. Any controller can therefore answer queries, even without a
+ * leader. Changes of the model are not stored here, but are read from the model's journal.
  *
- * The history costs no entry of the log and no sync of a write, and never stops a controller: while its file cannot be
- * written, events wait in memory, up to a bound.
+ * The history adds no log entries and no syncs to the write path, and never stops a controller. While its file cannot
+ * be written, a bounded number of events is buffered in memory.
  */
 import { join } from 'node:path';
 import { toQuorateError } from '../../../messaging/errors.js';
@@ -28,20 +28,20 @@ export interface HistoryParts {
   readonly board: Pick<StatusBoard, 'othersOf'>;
 }
 
-/** Events of these namespaces are kept; changes of the model are in its journal. */
+/** Namespaces whose events are stored. Changes of the model are in its journal instead. */
 const keptNamespaces = ['cluster', 'router', 'alert'] as const;
 const writeEveryMs = 250;
-/** Events written in one turn of the event loop, which takes a few milliseconds. */
+/** Maximum number of events written in one turn of the event loop. Writing that many takes a few milliseconds. */
 const writtenMax = 200;
-/** Events that wait to be written, because many came at once or the disk is full; further ones are lost. */
+/** Maximum number of events buffered during a burst or while the disk is full. Further events are dropped. */
 const waitingMax = 20_000;
-/** Name of the mark that says when this controller ran last. */
+/** Name of the mark that records when this controller was last running. */
 const runMark = '.run';
 const eventBytesMax = 64 * 1024;
-/** Time between attempts to open or write a file that could not be written. */
+/** Delay before the file is tried again after it could not be opened or written. */
 const againAfterMs = 5_000;
 const pruneEveryMs = 60_000;
-/** After a crash, the time at which this controller ran last is known this exactly. */
+/** Interval at which the run mark is updated. After a crash, the end of the last run is known to this precision. */
 const noteRunningEveryMs = 2_000;
 
 export class History {
@@ -51,7 +51,7 @@ export class History {
   readonly #subscriptions: Subscription[] = [];
   readonly #stopTimers: (() => void)[] = [];
   #store: HistoryStore | undefined;
-  /** Events as they arrived, and those that are read but could not be written. */
+  /** `#arrived` holds raw events. `#unwritten` holds events that are parsed but not written yet. */
   readonly #arrived: string[] = [];
   readonly #unwritten: HistoryRow[] = [];
   #againAtMs = 0;
@@ -73,7 +73,7 @@ export class History {
   start(): void {
     const { connection, subjects, clock, nodeId } = this.#context;
     const callback = (error: Error | null, message: Msg): void => {
-      // This controller keeps its own events when it publishes them, also while it has no connection.
+      // Events of this controller are skipped here. It stores them when it publishes them, even without a connection.
       if (error === null && message.data.length <= eventBytesMax) this.#heard(message.string(), nodeId);
     };
     for (const namespace of keptNamespaces)
@@ -102,17 +102,19 @@ export class History {
     this.#store = undefined;
   }
 
-  /** Null at the first start on this data directory. */
+  /** How the previous run of this controller ended. Null at the first start on this data directory. */
   get lastRun(): LastRun | null {
     return this.#lastRun;
   }
 
-  /** After an interruption: others may have told what was not heard here. */
+  /**
+   * Fetches events from the other controllers again, because some may have been missed while the connection was down.
+   */
   connectionRestored(): void {
     this.#sync.askAgain();
   }
 
-  /** Keeps an event, given as the JSON that was published. */
+  /** Queues an event for writing. `text` is the JSON that was published. */
   keep(text: string): void {
     if (this.#stopped || this.#arrived.length + this.#unwritten.length >= waitingMax) return;
     this.#arrived.push(text);
@@ -132,7 +134,7 @@ export class History {
     return () => (this.#write() ? undefined : read());
   }
 
-  /** A page for another controller that missed something. */
+  /** Answers another controller's request for a page of events that it may have missed. */
   answerPeer(body: Uint8Array): Uint8Array {
     return this.#sync.answer(body);
   }
@@ -145,7 +147,7 @@ export class History {
     if (!text.includes(`"event_src_id":${JSON.stringify(nodeId)}`)) this.keep(text);
   }
 
-  /** Writes some of the events that wait. Returns whether more are waiting that can be written now. */
+  /** Writes one batch of buffered events. Returns whether more events are waiting that can be written now. */
   #write(): boolean {
     const { clock } = this.#context;
     for (const text of this.#arrived.splice(0, writtenMax)) {
@@ -169,7 +171,7 @@ export class History {
     if (more === true) this.#stopTimers.push(this.#context.clock.after(writeEveryMs, () => this.#prune()));
   }
 
-  /** Works with the file, which is opened when it is first needed. Undefined if that fails: see the log. */
+  /** Runs `work` on the store, which is opened on first use. On failure, logs a warning and returns undefined. */
   #attempt<Result>(work: (store: HistoryStore) => Result): Result | undefined {
     const { clock, dataDirectory, subjects, log } = this.#context;
     if (this.#stopped || clock.monotonicMs() < this.#againAtMs) return undefined;
@@ -180,7 +182,7 @@ export class History {
       this.#againAtMs = clock.monotonicMs() + againAfterMs;
       const { code, message } = toQuorateError(error);
       log.warn('history-not-written', 'the history of events cannot be written or read', { error: message });
-      // Opening it again replaces a damaged file.
+      // Close a damaged file, so that the next attempt to open it replaces it.
       if (code === 'damaged') {
         this.#store?.close();
         this.#store = undefined;
@@ -198,7 +200,7 @@ function parseEvent(text: string): QuorateEvent | undefined {
   }
 }
 
-/** `now` replaces a time that cannot be read. */
+/** Converts an event to a row. `now` is used if the event's timestamp cannot be parsed. */
 function rowOf(event: QuorateEvent, body: string, now: number): HistoryRow {
   const at = Date.parse(event.timestamp);
   return {

@@ -15,7 +15,7 @@ export interface PageSources {
   keptSince(): number | null;
 }
 
-/** Indexes of the journal that are searched in one piece, in about a millisecond. */
+/** Number of journal indexes that are searched in one step, which takes about a millisecond. */
 const pieceIndexes = 100;
 
 export function readPage(params: ApiParsedParams<'history.list'>, sources: PageSources): Reading<HistoryPage> {
@@ -46,7 +46,10 @@ interface Timed {
   readonly event: QuorateEvent;
 }
 
-/** Merges two lists without changing the order within each: the times of the journal may go back after a change of leader. */
+/**
+ * Merges two lists by time, and preserves the order within each. Sorting would be wrong, because the times in the
+ * journal can go backwards after a change of leader.
+ */
 function newestFirst(events: readonly Timed[], changes: readonly Timed[]): readonly QuorateEvent[] {
   const merged: QuorateEvent[] = [];
   let [event, change] = [0, 0];
@@ -66,7 +69,10 @@ interface ChangesQuery {
   readonly limit: number;
 }
 
-/** Reads the journal from its end, a piece with each call, until there are enough changes; then returns them, newest first. */
+/**
+ * Returns a function that reads the journal backwards, one step per call. It returns undefined until the search is
+ * complete, and then returns the changes, newest first.
+ */
 function changesBackwards(
   model: PageSources['model'],
   { since, until, below, limit }: ChangesQuery,
@@ -82,7 +88,8 @@ function changesBackwards(
     const piece = model.changesBefore({ before: end, after: from, limit: pieceIndexes });
     found.push(...piece.filter(({ at }) => at >= since && at < until));
     end = from + 1;
-    // The journal is in the order of its indexes; the clocks of its leaders may differ, but not by a whole piece.
+    // Stop when a whole step is older than `since`. The journal is ordered by index, and the clocks of its leaders may
+    // differ, but not by the time that a whole step spans.
     if (piece.length > 0 && piece.every(({ at }) => at < since)) end = meta.journalStart;
     return undefined;
   };

@@ -1,10 +1,16 @@
-/** This controller's readings of the last minutes, in memory, so that a console can draw its charts as soon as it starts. */
+/**
+ * Keeps this controller's metrics of the last few minutes in memory, so that a console can draw charts as soon as it
+ * starts.
+ */
 import { type Readings, readingNames, readingSecondsMax, readingsOf } from '../../../messaging/health/readings.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 
-/** A status is published once a second, and on every change. About one a second is kept. */
+/**
+ * Minimum time between samples. Statuses are published once a second and on every change, and about one a second is
+ * kept.
+ */
 const apartMsMin = 950;
 
 export class RecentMetrics {
@@ -17,7 +23,7 @@ export class RecentMetrics {
     this.#nodeId = nodeId;
   }
 
-  /** Statuses of other controllers are ignored. */
+  /** Records a sample from this controller's status. Statuses of other controllers are ignored. */
   note(status: NodeStatus): void {
     const atMs = this.#clock.monotonicMs();
     const last = this.#samples.at(-1);

@@ -1,6 +1,6 @@
 /**
- * Controllers fetch from each other the events that they missed while one of them was stopped or cut off. Each reads the
- * others' files in the order of writing, and continues where it stopped.
+ * Fetches from other controllers the events that this controller missed while it was stopped or disconnected. It reads
+ * the file of each peer in the order in which it was written, and continues where it stopped the last time.
  */
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
@@ -13,12 +13,12 @@ export interface HistorySyncParts {
   readonly board: Pick<StatusBoard, 'othersOf'>;
   readonly store: () => HistoryStore | undefined;
   readonly keep: (text: string) => void;
-  /** Writes some of what was kept; returns whether more waits. */
+  /** Writes one batch of the events passed to `keep`. Returns whether more are waiting. */
   readonly write: () => boolean;
 }
 
 const askSchema = z.object({
-  /** The file that was read before, and the last row that was read. */
+  /** Id of the peer's file that was read before (`store`), and the last row that was read from it (`after`). */
   store: z.string().max(64),
   after: z.int().min(0),
 });
@@ -31,7 +31,10 @@ const answerSchema = z.object({
 });
 
 const lookEveryMs = 1_000;
-/** Events are heard when they are published, so reading them again finds only what was lost on the way. */
+/**
+ * Interval between reads from one peer. It can be long, because events are normally received when they are published,
+ * and a read finds only those that were lost.
+ */
 const readEveryMs = 60_000;
 const askTimeoutMs = 2_000;
 const pageEventsMax = 200;
@@ -42,7 +45,9 @@ const pageEveryMs = 50;
 export class HistorySync {
   readonly #context: Context;
   readonly #parts: HistorySyncParts;
-  /** When each controller was last asked. One that was silent is forgotten, and asked as soon as it is heard again. */
+  /**
+   * When each peer was last asked. A silent peer is removed from the map, so that it is asked as soon as it returns.
+   */
   readonly #askedAtMs = new Map<string, number>();
   #asking = false;
   #stopTimer: (() => void) | undefined;
@@ -92,7 +97,8 @@ export class HistorySync {
     if (due === undefined) return;
     this.#askedAtMs.set(due, clock.monotonicMs());
     this.#asking = true;
-    // A controller of an older release refuses, and one that has gone does not answer: both are asked again later.
+    // Ignore errors. A peer on an older release refuses the request, and a peer that is down does not answer. Both are
+    // asked again later.
     this.#read(due)
       .catch(() => undefined)
       .finally(() => {

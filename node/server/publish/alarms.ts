@@ -1,4 +1,6 @@
-/** Alarms shown in the status: one for each code and subject, until it is cleared. */
+/**
+ * The alarms in a controller's status. There is one alarm for each code and subject, and it stays until it is cleared.
+ */
 import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { LogFields } from '../../../messaging/text/log-line.js';
 import type { Clock } from '../../member/clock.js';
@@ -39,11 +41,15 @@ export const alarmCodes = [
 export type AlarmCode = (typeof alarmCodes)[number];
 
 /**
- * An alarm raised by this controller. Alarms heard from others may have newer codes. If the code is also one of the log,
- * `summary` and `fields` make its line there; any other alarm is logged under the code `alarm`.
+ * An alarm that this controller raises. (Alarms received from other controllers may have newer codes.) If the alarm's
+ * code is also a log code, the alarm can be logged under that code with `summary` and `fields`. Any other alarm is
+ * logged under the code `alarm`.
  */
 type RaisedAlarm = Omit<Alarm, 'since' | 'code'> & {
-  /** A cluster event with the alarm's message, published beside the alert when the alarm begins. `about` is a controller. */
+  /**
+   * A cluster event to publish with the alarm's message, in addition to the alert, when the alarm is first raised.
+   * `about` is the id of a controller.
+   */
   readonly event?: { readonly type: string; readonly about: string } | undefined;
 } & (
     | { readonly code: AlarmCode; readonly summary?: undefined; readonly fields?: undefined }
@@ -56,7 +62,7 @@ export interface AlarmOutlets {
   readonly events: Pick<EventPublisher, 'alarm' | 'cluster'>;
 }
 
-/** Bound on alarms; nobody would read more. */
+/** Maximum number of active alarms. An operator would not read more. */
 const alarmsMax = 64;
 
 export class Alarms {

@@ -1,6 +1,6 @@
 /**
- * Publishes events. Only the leader publishes, and every member follows its events, so that a new leader continues where the
- * old one stopped. Readers recognise duplicates by their position.
+ * Publishes events. Only the leader publishes changes of the model. Every member tracks those events, so that a new
+ * leader continues where the previous one stopped. Readers detect duplicates by their position.
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
@@ -29,7 +29,7 @@ type MadeHere = CommonField | 'namespace';
 export interface LastRun {
   /** Milliseconds since 1970. */
   readonly endedAt: number;
-  /** False: it was killed, or crashed. */
+  /** True after a clean shutdown; false if the process was killed or crashed. */
   readonly stopped: boolean;
 }
 
@@ -42,24 +42,28 @@ export interface EventPublisherOptions {
   /** Present timeline of the model. */
   readonly timeline: () => Timeline | null;
   readonly log: Log;
-  /** Keeps a published event, except changes of the model, which are in the journal. */
+  /** Stores a published event. It is not called for changes of the model, which are in the journal. */
   readonly keep?: (text: string) => void;
 }
 
-/** The fields of a heard event that are needed here; parsing the rest would cost time. */
+/** The fields of a received event that are needed here. Parsing the rest would waste time. */
 const heardSchema = z.object({ event_src_id: z.string(), position: positionSchema });
 const lostSchema = z.object({ event_src_id: z.string(), timeline: timelineSchema, publishedIndex: z.int() });
-/** How old the index of published events may be that a follower knows, while there are events. */
+/** Interval at which a follower samples the leader's events. It bounds how stale the follower's `publishedIndex` is. */
 const hearEveryMs = 50;
 
 export class EventPublisher {
   readonly #options: EventPublisherOptions;
   #count = 0;
-  /** Highest index of a model change that this or, as far as it was heard, an earlier leader has published. */
+  /**
+   * Highest index of a model change that this controller has published, or knows that an earlier leader has published.
+   */
   publishedIndex = 0;
   /** Highest index whose event is known to have reached the NATS server. */
   #arrivedIndex = 0;
-  /** Set while the publisher listens: makes it subscribe and confirm again after an interval. */
+  /**
+   * Schedules the next sample of the leader's events, and the confirmation of sent events. Set only while listening.
+   */
   #lookSoon: (() => void) | undefined;
 
   constructor(options: EventPublisherOptions) {
@@ -71,10 +75,12 @@ export class EventPublisher {
   }
 
   /**
-   * Follows the events of the present leader, so that the next leader repeats few. The index in the leader's status is up to a
-   * second old, and every router would get that second's events twice. One event in each interval is enough for that, and
-   * reading all of them would cost as much as storing them. A leader that steps down names its last event, so a planned
-   * transfer repeats none. Returns a function that stops listening.
+   * Tracks how far the current leader has published, so that the next leader repeats few events. The index in the
+   * leader's status is not enough: it is up to a second old, so every router would get that second's events twice.
+   *
+   * Only one event per interval is read, because reading all of them would cost as much as storing them. A leader that
+   * steps down announces its last published index, so a planned transfer repeats no events. Returns a function that
+   * stops listening.
    */
   listen(isSameHistory: (position: Position) => boolean): () => void {
     const { connection, subjects, nodeId, clock } = this.#options;
@@ -116,26 +122,32 @@ export class EventPublisher {
     };
   }
 
-  /** The server answers a ping after it has read all earlier events. Rejects if the connection breaks. */
+  /**
+   * Confirms that the published events have reached the server, which answers a ping only after it has read all earlier
+   * messages. Rejects if the connection breaks.
+   */
   async #confirm(): Promise<void> {
     const index = this.publishedIndex;
     await this.#options.connection.flush();
-    // A new history may have begun meanwhile, at a lower index.
+    // A new timeline may have begun in the meantime, at a lower index.
     this.heardPublished(Math.min(index, this.publishedIndex));
   }
 
-  /** The index that the leader reports in its status. */
+  /** Records that the events up to `index` are known to be published, for example from the leader's status. */
   heardPublished(index: number): void {
     this.#arrivedIndex = Math.max(this.#arrivedIndex, index);
     this.publishedIndex = Math.max(this.publishedIndex, index);
   }
 
-  /** A connection that breaks loses the events under way, so they count as unpublished again. */
+  /** Marks unconfirmed events as unpublished again, because events in flight are lost when a connection breaks. */
   connectionRestored(): void {
     this.publishedIndex = this.#arrivedIndex;
   }
 
-  /** Sets the published index after a snapshot of another history, because earlier indexes mean nothing in it. */
+  /**
+   * Resets the published index, for example after a snapshot from another timeline, in which earlier indexes mean
+   * nothing.
+   */
   restart(index: number): void {
     this.publishedIndex = this.#arrivedIndex = index;
   }
@@ -149,7 +161,7 @@ export class EventPublisher {
     this.#publish({ ...this.#common(), ...event });
   }
 
-  /** This controller has started; `last` is the end of its previous run. */
+  /** Publishes that this controller has started. `last` describes how its previous run ended. */
   started(last: LastRun | null): void {
     const { nodeId, clock } = this.#options;
     const downMs = last === null ? undefined : Math.max(0, clock.now() - last.endedAt);
@@ -160,7 +172,7 @@ export class EventPublisher {
     this.cluster('controller.started', { peers: [{ id: nodeId }], downMs, message: `${nodeId} started${before}` });
   }
 
-  /** An alarm of this controller begins or ends. */
+  /** Publishes that an alarm of this controller was raised or has ended. */
   alarm({ code, severity, message, remedy }: Alarm, state: 'raised' | 'ended'): void {
     const { nodeId } = this.#options;
     this.#publish({
@@ -206,7 +218,7 @@ export class EventPublisher {
     if (connection.isClosed() || connection.isDraining()) return;
     const subject = subjects.event(eventSubjectType(event));
     try {
-      // Buffers share a pool, whereas the library would allocate memory for each text.
+      // Pass a Buffer, which comes from a shared pool. For a string, the NATS library would allocate new memory.
       connection.publish(subject, Buffer.from(text));
     } catch (error) {
       // The event exceeds `max_payload`. Readers of the next event notice the gap and ask for the change, which is in the
@@ -216,7 +228,7 @@ export class EventPublisher {
   }
 }
 
-/** The event for a row of the journal. `position` names the history; the event stands at the row's own index. */
+/** Builds the event for a row of the journal. The timeline comes from `position`, and the index from the row. */
 export function changeEvent(row: ChangeRow, position: Position, publisher: string): EntityChangeEvent {
   const { index, previousIndex, type, entity, by, at } = row;
   const eventId = `${position.timeline.epoch}-${index}`;
@@ -224,7 +236,7 @@ export function changeEvent(row: ChangeRow, position: Position, publisher: strin
     v: protocolVersion,
     namespace: 'entityChange',
     event_src_id: publisher,
-    // The time of the request and not of publishing, so that two leaders publish identical events.
+    // Use the time of the request, not the time of publishing, so that two leaders publish identical events.
     timestamp: new Date(at).toISOString(),
     event_id: eventId,
     eventId,

@@ -31,7 +31,7 @@ export interface StatusSources {
   readonly startedAt: number;
   readonly httpAddress: string | null;
   readonly state: NodeState;
-  /** The generation of its id, also while it joins and has stored none. */
+  /** The generation of this controller's id. It is also set during a join, before the generation has been stored. */
   readonly generation?: number | undefined;
   /** The replica that keeps the model; undefined if there is none. */
   readonly replica: Replica | undefined;
@@ -46,13 +46,13 @@ export interface StatusSources {
   readonly routers: { readonly online: number; readonly known: number };
   readonly counters: Readonly<Record<string, number>>;
   readonly alarms: readonly Alarm[];
-  /** What is known about the subscription on which writes arrive. */
+  /** Whether this controller is able to subscribe to the subject on which the leader receives writes. */
   readonly leaderSubject?: 'untested' | 'works' | 'denied';
   readonly ignoredSettings: readonly string[];
   readonly operation: string | null;
   readonly logTimeline: Timeline | null;
   readonly backup: BackupStatus | null;
-  /** The server's description of itself. */
+  /** The information that the NATS server sends about itself. */
   readonly nats?: NatsConnection['info'];
   readonly tickMs: number;
 }
@@ -121,7 +121,10 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
   };
 }
 
-/** A server does not always list the others of its cluster, so the configured ones count too. */
+/**
+ * Estimates the number of NATS servers. A server does not always advertise its peers, so the configured servers are
+ * counted too.
+ */
 function serverCountOf(
   { cluster, connect_urls = [] }: NonNullable<NatsConnection['info']>,
   configured: readonly string[],
@@ -137,7 +140,8 @@ function refusalOf(
   const refusesUnder: Readonly<Record<string, boolean>> = {
     'standing-aside': true,
     'nats-subscriptions': leaderSubject !== 'works',
-    // This alarm outlasts the fault by some seconds, so a member asks its core.
+    // This alarm stays raised for a few seconds after the disk has room again, so a member checks its Raft core
+    // instead.
     'storage-full': raft?.progress.find(({ id }) => id === raft.id)?.full ?? true,
   } satisfies Partial<Record<AlarmCode, boolean>>;
   const alarm = alarms.find(({ code }) => refusesUnder[code] === true);
@@ -164,7 +168,10 @@ function beginsAlone({ bootstrap, restoreFrom, standalone = false }: ControllerC
   return bootstrap || restoreFrom !== null || standalone;
 }
 
-/** Bound on removed ids in a status, to keep it small. Blank controllers with such an id are noticed by it. */
+/**
+ * Maximum number of removed ids in a status, to keep it small. The list is used to detect blank controllers that have
+ * the id of a removed member.
+ */
 const removedToldMax = 32;
 
 function raftView(raft: RaftStatus, applied: number, tickMs: number): NodeStatus['raft'] {
@@ -187,7 +194,8 @@ function raftView(raft: RaftStatus, applied: number, tickMs: number): NodeStatus
     },
     progress: raft.role === 'leader' ? progressViews(raft, tickMs) : [],
     transferringTo: raft.transferTarget ?? null,
-    // With a long election timeout, a follower still names its leader long after the last message.
+    // Knowing a leader is not enough. With a long election timeout, a follower remembers its leader long after the last
+    // message.
     hasQuorum: raft.leader !== undefined && raft.leaderSilentTicks * tickMs <= silenceMsMaxOf(raft, tickMs),
     ...(raft.waitsFor.length > 0 && { waitsFor: [...raft.waitsFor] }),
     ...(raft.role === 'leader' && {
@@ -224,19 +232,25 @@ export function progressViews(raft: RaftStatus, tickMs: number): ProgressView[] 
   }));
 }
 
-/** An idle follower has nothing to acknowledge until the leader asks it for a proof. */
+/**
+ * Extra time before a follower counts as stalled. An idle follower has nothing to acknowledge until the leader asks it
+ * for a proof.
+ */
 const idleMsMax = 1.5 * proofEveryMs;
 
 function stalledMsMaxOf(raft: RaftStatus, tickMs: number): number {
   return silenceMsMaxOf(raft, tickMs) + syncAllowanceMsOf(raft, tickMs);
 }
 
-/** Whether the leader hears this member. (The core clears its own mark at each check of the quorum, so it would flicker.) */
+/**
+ * Whether the leader has recently received a message from this member. The Raft core's own flag is not used, because it
+ * is cleared at each quorum check and would flicker.
+ */
 export function isActive(progress: { readonly silentTicks: number }, raft: RaftStatus, tickMs: number): boolean {
   return progress.silentTicks * tickMs <= silenceMsMaxOf(raft, tickMs);
 }
 
-/** A change is published after this delay, and never more often. */
+/** A changed status is published after this delay, which also limits how often changes are published. */
 const changeDelayMs = 25;
 const publishEveryMs = 1_000;
 
@@ -260,7 +274,8 @@ export class StatusPublisher {
       if (connection.isClosed() || connection.isDraining()) return;
       const status = build(sequence);
       const text = JSON.stringify(status);
-      // Below this limit the library throws. The alarm `nats-max-payload` is then in the log and in the metrics.
+      // The NATS library throws if a message exceeds `max_payload`. In that case, the alarm `nats-max-payload` is still
+      // visible in the log and in the metrics.
       if (Buffer.byteLength(text) <= (connection.info?.max_payload ?? Number.POSITIVE_INFINITY))
         connection.publish(subjects.status(node), text);
       onPublished(status);

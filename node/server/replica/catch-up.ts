@@ -2,9 +2,9 @@ import type { Replica } from '../../member/replica.js';
 import type { Context } from '../context/index.js';
 
 /**
- * After this time without another leader, a controller may serve routers with the model that it has. An election takes a
- * fraction of this time, and so does the first heartbeat to a restarted follower. The limit also applies to a leader that
- * cannot commit because of its full disk.
+ * After this long without hearing from another leader, a controller may serve routers with the model that it has. An
+ * election takes a fraction of this time, and so does the first heartbeat to a restarted follower. The timeout also
+ * applies to a leader that cannot commit because its disk is full.
  */
 export const aloneAfterMs = 5_000;
 
@@ -18,7 +18,7 @@ export class CatchUp {
   #aloneSinceMs: number | null;
   #asking = false;
   #once = false;
-  /** The last term in which a read was answered here while this controller led. */
+  /** The last term in which this controller completed a linearizable read as the leader. */
   #ledInTerm: number | null = null;
 
   constructor(context: Context, parts: CatchUpParts) {
@@ -27,7 +27,7 @@ export class CatchUp {
     this.#aloneSinceMs = context.clock.monotonicMs();
   }
 
-  /** Whether this controller has held the present state of the cluster at least once since it started. */
+  /** Whether this controller has caught up with the cluster at least once since it started. */
   get once(): boolean {
     return this.#once;
   }
@@ -38,13 +38,16 @@ export class CatchUp {
     return leadership?.role === 'leader' && leadership.term === this.#ledInTerm;
   }
 
-  /** Whether this controller has heard no other leader for {@link aloneAfterMs}. */
+  /** Whether this controller has not heard from another leader for {@link aloneAfterMs}. */
   get isAlone(): boolean {
     const { clock } = this.#context;
     return this.#aloneSinceMs !== null && clock.monotonicMs() - this.#aloneSinceMs >= aloneAfterMs;
   }
 
-  /** Checks the conditions again. Call this when leadership changes, and regularly, because a read may have been refused. */
+  /**
+   * Starts a linearizable read if one is needed to confirm that this controller has caught up. Call this when
+   * leadership changes, and also periodically, because a read may be refused.
+   */
   look(): void {
     const { clock, signals } = this.#context;
     const { replica } = this.#parts;

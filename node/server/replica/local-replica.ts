@@ -1,6 +1,6 @@
 /**
- * Creates, exchanges and stops the replica that keeps this controller's model: the Raft member of a cluster, or a standalone
- * controller.
+ * Creates, replaces and stops the replica that maintains this controller's model. The replica is either the Raft member
+ * of a cluster or a standalone controller.
  */
 import { toQuorateError } from '../../../messaging/errors.js';
 import { eventLoopScheduler } from '../../member/clock.js';
@@ -13,7 +13,7 @@ import type { Context } from '../context/index.js';
 import type { Watches } from '../watch/index.js';
 import { tellOfStall } from '../watch/stalls.js';
 
-/** A leader that stops waits this long for its successor. */
+/** How long a leader that is shutting down waits for its successor to take over. */
 const handoverMaxMs = 1_000;
 
 export class LocalReplica {
@@ -45,7 +45,7 @@ export class LocalReplica {
     return this.#member;
   }
 
-  /** The keeper of the model: the member, or this controller alone. */
+  /** The replica in use, which is either the Raft member or the standalone controller. */
   get current(): CurrentReplica | undefined {
     return this.#current;
   }
@@ -103,7 +103,7 @@ export class LocalReplica {
     return standalone;
   }
 
-  /** Changes the keeper of the model; users of the replica need not notice. */
+  /** Makes `replica` the current one. Users of `current` can keep their reference. */
   #keepBy(replica: Replica): void {
     if (this.#current === undefined) this.#current = new CurrentReplica(replica);
     else this.#current.replace(replica);
@@ -115,7 +115,10 @@ export class LocalReplica {
     this.#current = undefined;
   }
 
-  /** Transfers leadership before a planned stop, which costs a few milliseconds of writes instead of an election. */
+  /**
+   * Transfers leadership before a planned stop. A transfer pauses writes for a few milliseconds, and avoids waiting for
+   * an election timeout.
+   */
   async handOver(): Promise<void> {
     const { clock, tickMs } = this.#context;
     const member = this.#member;

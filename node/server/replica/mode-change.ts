@@ -1,13 +1,21 @@
-/** Exchanges the replica of a running controller when a migration makes a standalone controller a cluster, or the reverse. */
+/**
+ * Replaces the replica of a running controller when a migration turns a standalone controller into a cluster, or the
+ * reverse.
+ */
 import type { ModeChange } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from './local-replica.js';
 
-/** A single voter elects itself at once; if that takes longer than this, something is wrong. */
+/**
+ * How long to wait for leadership after the change. A single voter elects itself immediately unless something is wrong.
+ */
 const modeChangeLeadMaxMs = 10_000;
 const modeChangePollMs = 5;
 
-/** @throws QuorateError if nothing was changed; the controller then serves as before. */
+/**
+ * Changes the mode of the storage, and starts the replica for the new mode.
+ * @throws QuorateError if the change failed before it was committed. The controller then serves as before.
+ */
 export async function changeMode(
   context: Context,
   replica: LocalReplica,

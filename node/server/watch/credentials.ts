@@ -4,7 +4,7 @@
  */
 import type { Context } from '../context/index.js';
 
-/** Refused subjects that are remembered. */
+/** Maximum number of denied subjects to remember. */
 const deniedMax = 32;
 
 export class CredentialTrial {
@@ -16,17 +16,20 @@ export class CredentialTrial {
     this.#context = context;
   }
 
-  /** Notes a denied subject, which NATS reports on the connection's stream of events. */
+  /** Records a denied subject. NATS reports denials in the connection's status events. */
   denied(subject: string): void {
     if (this.#denied.size < deniedMax) this.#denied.add(subject);
   }
 
-  /** Uses the subjects of a member, and returns the denied ones. NATS reports these before it answers the following ping. */
+  /**
+   * Tries the subjects that a member needs, and returns those that NATS denies. NATS reports a denial before it answers
+   * the next ping.
+   */
   async run(peer: string): Promise<string[]> {
     const { connections, subjects, nodeId: own } = this.#context;
     const { control, bulk, service } = connections;
     this.#denied.clear();
-    // The peer counts and drops an empty message.
+    // Empty messages are harmless: the peer only counts and drops them.
     control.publish(subjects.raft(peer, own, 'control'), new Uint8Array());
     bulk.publish(subjects.raft(peer, own, 'bulk'), new Uint8Array());
     const ignore = (): void => undefined;
@@ -36,7 +39,7 @@ export class CredentialTrial {
       service.subscribe(subjects.apiTo('leader'), { queue: 'credential-trial', max: 1, callback: ignore }),
     ];
     await Promise.all([control.flush(), bulk.flush(), service.flush()]);
-    // Refusals arrive before the answers to the flushes, but are handed on one turn later.
+    // Denials arrive before the answers to the flushes, but are delivered one turn of the event loop later.
     await new Promise((resolve) => setImmediate(resolve));
     for (const subscription of heard) subscription.unsubscribe();
     return [...this.#denied];

@@ -1,6 +1,6 @@
 /**
- * Watches the data directory for faults that no write reports: files that were deleted or replaced while they are open, a disk
- * that became read-only under an idle controller, and a lack of inodes or file descriptors.
+ * Watches the data directory for faults that no write would report: files that were deleted or replaced while they are
+ * open, a disk that became read-only while the controller is idle, and a lack of inodes or file descriptors.
  */
 import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,7 +37,10 @@ export class DataDirectoryWatch {
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }
 
-  /** Signals `data-dir-lost` at each look while that lasts, and `read-only-disk` once. */
+  /**
+   * Emits `failed` with the error `data-dir-lost` on every check while files are missing, or once with
+   * `read-only-disk`.
+   */
   #look(): void {
     const { storage, dataDirectory, signals } = this.#context;
     const lost = storage.lostFile();
@@ -50,7 +53,10 @@ export class DataDirectoryWatch {
     this.#reportLack(problem?.code === 'too-many-files' || problem?.code === 'storage-full' ? problem : undefined);
   }
 
-  /** Open databases need neither a new inode nor a new descriptor, so writes go on. */
+  /**
+   * Raises or clears the alarm `cannot-open-files`. It is only a warning, because the open databases need no new inode
+   * or descriptor, so writes continue.
+   */
   #reportLack(problem: QuorateError | undefined): void {
     const { nodeId, alarms } = this.#context;
     if (problem?.code === this.#lacking) return;
@@ -65,7 +71,8 @@ export class DataDirectoryWatch {
 
 function problemOf(directory: string): QuorateError | undefined {
   try {
-    // Opening for writing shows a disk that the kernel has stopped, without a write. SQLite holds no lock on this file.
+    // Opening a file for writing detects a disk that the kernel has made read-only, without writing anything. SQLite
+    // holds no lock on this file.
     closeSync(openSync(join(directory, `${raftFileName}-wal`), 'r+'));
     const { files, ffree } = statfsSync(directory);
     // Some file systems have no fixed number of inodes, and report zero for both.

@@ -1,7 +1,8 @@
 /**
- * Reports a member whose log cannot be trusted, and takes it out of service where no leader can repair the log. Dropped
- * entries, an older copy and an emptied disk are repaired automatically (`node/raft/data-loss.ts`). A log that a recovery left
- * behind, or with damage in committed data, waits for an operator, because replacing it would destroy data.
+ * Reports when this member's log cannot be trusted, and takes the member out of service if no leader can repair the
+ * log. Dropped entries, an older copy of the directory and an emptied disk are repaired automatically
+ * (`node/raft/data-loss.ts`). If a recovery has left the log behind, or committed data is damaged, the member waits for
+ * an operator, because replacing the log would destroy data.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
@@ -37,7 +38,10 @@ export function reuseOf(dataDirectory: string): string {
   return `to use this machine again: stop it, then \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, start it, and join it`;
 }
 
-/** Ends a controller on an old directory, because it would answer requests for the member that has its id now. */
+/**
+ * The error that stops a controller whose id has been joined again with another data directory. If it kept running, it
+ * would answer requests that are meant for the new member.
+ */
 export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDirectory: string }): QuorateError {
   return new QuorateError(
     'id-in-use',
@@ -52,14 +56,14 @@ export class DataLossWatch {
   readonly #context: Context;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
-  /** The late doubts of the present member that were reported. */
+  /** The value of the current member's `core.lateRecoveries` that has already been reported. */
   #lateRecoveries = 0;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /** Reports that a member which has just started lacks entries, until it has them again. */
+  /** Starts watching a member that has just started, and keeps an alarm raised for as long as it lacks entries. */
   watchLostEntries({ core }: Member): void {
     const { clock } = this.#context;
     this.stop();
@@ -72,7 +76,10 @@ export class DataLossWatch {
     this.#stopWatching = clock.every(watchEveryMs, look);
   }
 
-  /** Equal models do not end this alarm: a leader may have replaced the lost entries on every member. */
+  /**
+   * Raises `voted-after-loss` if the member detected its data loss only after it had voted or acknowledged entries.
+   * Equal models do not clear this alarm, because a leader may have overwritten the lost entries on every member.
+   */
   #lookAtLateRecoveries({ lateRecoveries }: Member['core']): void {
     const { nodeId, storage, alarms } = this.#context;
     const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
@@ -91,7 +98,7 @@ export class DataLossWatch {
     });
   }
 
-  /** An operator has dealt with the late doubt. Returns whether there was one. */
+  /** Clears the alarm `voted-after-loss` at an operator's request. Returns whether it was raised. */
   acknowledge(by: string): boolean {
     const { storage, alarms, log } = this.#context;
     if (storage.raft.notes().promisedAfterLoss !== true) return false;
@@ -104,7 +111,7 @@ export class DataLossWatch {
   #lookAtLostEntries(core: Member['core']): void {
     const { nodeId, log, alarms, storage } = this.#context;
     const before = this.#owes;
-    // A recovering member first learns what it lost, and then fetches it. Keep the same code for both.
+    // A recovering member first learns what it lost, and then fetches it. Keep the same alarm code in both phases.
     this.#owes =
       core.requiredLogEnd === undefined ? undefined : core.isRecovering ? 'past-lost' : (before ?? 'log-damaged');
     const code = this.#owes;
@@ -125,7 +132,10 @@ export class DataLossWatch {
     });
   }
 
-  /** Records that `by` has a newer log, which a recovery began without this controller. The member must have stopped. */
+  /**
+   * Records that the controller `by` has a newer log, which a recovery started without this controller. The member must
+   * already be stopped.
+   */
   leftBehind(by: string, leftBehindBy: Timeline): void {
     const { storage, clock, log, dataDirectory } = this.#context;
     this.stop();
@@ -135,7 +145,10 @@ export class DataLossWatch {
     log.warn('left-behind', 'left behind by a recovery', { by, epoch: leftBehindBy.epoch, remedy });
   }
 
-  /** Takes the controller out of service for good: the next start refuses too. */
+  /**
+   * Takes the controller out of service permanently, and marks the directory as damaged so that the next start fails
+   * too.
+   */
   outOfService({ message: found }: QuorateError): void {
     const { nodeId, storage, log, alarms } = this.#context;
     this.stop();
@@ -151,12 +164,12 @@ export class DataLossWatch {
     try {
       storage.raft.markDamaged(found);
     } catch (error) {
-      // Without the mark, the start-up table may still find the damage by itself.
+      // Even without the mark, the checks at the next start may detect the damage.
       log.warn('damage-not-marked', 'the mark that it is damaged could not be written', { error: String(error) });
     }
   }
 
-  /** A new member can replace this one only if there is another voter. */
+  /** Returns the remedy for damage. Replacing this member is possible only if there is another voter. */
   #remedy(): string {
     const { nodeId, dataDirectory } = this.#context;
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;

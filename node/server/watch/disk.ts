@@ -1,8 +1,11 @@
-/** Reports a full or slow disk, and its recovery, in status, log and events. Each member reports its own disk. */
+/** Reports in the status, the log and events when this member's disk is full or slow, and when it recovers. */
 import { formatDuration } from '../../../messaging/text/words.js';
 import type { Context } from '../context/index.js';
 
-/** The disk must have had room for this long, because a nearly full disk accepts small writes now and then. */
+/**
+ * The alarm is cleared only after the disk has had room for this long, because a nearly full disk accepts an occasional
+ * small write.
+ */
 const calmMs = 3_000;
 const alarmKey = 'storage-full';
 
@@ -22,11 +25,14 @@ export class DiskNews {
     else if (!this.#told) this.#full();
   }
 
-  /** A snapshot that this member needs did not fit: it falls behind until there is room. */
+  /**
+   * Reports that a snapshot which this member needs did not fit on the disk. The member falls behind until there is
+   * room.
+   */
   noRoomForSnapshot(message: string): void {
     this.#cancel?.();
     if (!this.#told) this.#full(message);
-    // If the next attempt fails, it raises the alarm again.
+    // Clear the alarm after a while. If the next transfer fails too, the alarm is raised again.
     this.#cancel = this.#context.clock.after(3 * calmMs, () => this.#free());
   }
 

@@ -67,7 +67,7 @@ export class Watches {
     this.payload.stop();
   }
 
-  /** Another process publishes its status under this controller's id. */
+  /** Handles a status that another process has published under this controller's id. */
   #heardTwin(status: NodeStatus): void {
     const { state, config, onFatal } = this.#context;
     const own = { clusterId: state.clusterId(), generation: state.generation(), state: state.now };
@@ -78,7 +78,7 @@ export class Watches {
   }
 }
 
-/** Returns a function that ends the watch. */
+/** Raises an alarm while the NATS credentials are about to expire. Returns a function that stops watching. */
 function watchExpiry({ config, clock, alarms }: Context): () => void {
   const [code, summary] = ['credentials-expire', 'credentials for NATS expire'] as const;
   const watch = new ExpiryWatch({

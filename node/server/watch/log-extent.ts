@@ -1,6 +1,6 @@
 /**
- * Reports how much of the cluster's history this controller holds, and what silent members last reported. After a permanent
- * loss of the quorum, the operator chooses a survivor by these figures.
+ * Reports how much of the log this controller has, and what silent members last reported about theirs. After a
+ * permanent loss of quorum, the operator uses these figures to choose the survivor to recover from.
  */
 import type { Held, NodeStatus, SilentMember } from '../../../messaging/schemas/status.js';
 import type { RaftStatus } from '../../raft/index.js';
@@ -11,15 +11,15 @@ export interface LogExtentsParts {
   readonly board: Pick<StatusBoard, 'all'>;
 }
 
-/** A controller publishes its status once a second; after this silence it counts as away. */
+/** A controller counts as away if its status, which it publishes once a second, has been missing for this long. */
 const silentAfterMs = 5_000;
-/** Bound on silent members; those with the newest logs are kept. */
+/** Maximum number of silent members in a status. Those with the newest logs are listed. */
 const silentMax = 16;
 
 export class LogExtents {
   readonly #context: Context;
   readonly #parts: LogExtentsParts;
-  /** The last change, kept because reading it again may cost a large entity. */
+  /** Index and time of the last change. They are cached because reading the change may load a large entity. */
   #lastChange: { readonly index: number; readonly at: number | null } = { index: 0, at: null };
 
   constructor(context: Context, parts: LogExtentsParts) {
@@ -27,12 +27,12 @@ export class LogExtents {
     this.#parts = parts;
   }
 
-  /** `raft`: status of the core that runs on this log. */
+  /** Returns the extent of this controller's log. `raft` is the status of the Raft core that uses the log. */
   own(raft: RaftStatus): Held | null {
     const { raft: log, model } = this.#context.storage;
     const meta = model.meta();
     if (meta === undefined || meta.position.indexType !== 'raft') return null;
-    // With a full disk, the core knows entries that are not stored and would be lost in a restart.
+    // Count only stored entries. When the disk is full, the core has entries in memory that a restart would lose.
     const lastIndex = Math.max(log.lastIndex(), meta.position.index);
     const lastTerm = lastIndex === raft.lastIndex ? raft.lastTerm : (log.term(lastIndex) ?? meta.term);
     return {

@@ -15,7 +15,7 @@ export class ModelKeeper {
     this.#context = context;
   }
 
-  /** Takes every status that is heard, including this controller's own. */
+  /** Called for every received status, including this controller's own. */
   heard({ clusterId, alarms, raft }: NodeStatus): void {
     const { state, storage, backupDirectory, log } = this.#context;
     if (state.now !== 'member' || clusterId !== state.clusterId() || raft?.role !== 'leader') return;

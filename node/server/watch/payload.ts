@@ -1,13 +1,13 @@
 /**
- * Checks whether NATS carries messages as large as controllers send. With a lower limit, events, entries and snapshots get
- * lost, although no single message ends a process. The alarm makes this visible before it causes harm.
+ * Checks that NATS accepts messages as large as those that controllers send. With a lower limit, the controllers keep
+ * running, but large events, entries and snapshots are lost. The alarm makes this visible before it causes harm.
  */
 import { maxPayloadNeededBytes } from '../../../messaging/nats/needs.js';
 import type { Context } from '../context/index.js';
 import { openTrialConnection } from './trial-connection.js';
 
 const code = 'nats-max-payload';
-/** While the limit is too low, the servers are asked at this interval whether it has changed. */
+/** While the limit is too low, a trial connection checks at this interval whether it was raised. */
 const askEveryMs = 5_000;
 
 export class PayloadWatch {
@@ -18,7 +18,10 @@ export class PayloadWatch {
     this.#context = context;
   }
 
-  /** Checks the limit at the start and after each reconnect, because the server may be another one, or have new settings. */
+  /**
+   * Checks the limit. Call this at the start and after each reconnect, because the server or its settings may have
+   * changed.
+   */
   look(): void {
     const { connection, alarms } = this.#context;
     const bytes = connection.info?.max_payload;
@@ -45,7 +48,7 @@ export class PayloadWatch {
   async #ask(): Promise<void> {
     const bytes = await this.#limitOfNewConnection().catch(() => 0);
     if (this.#cancel === undefined) return;
-    // Each new connection checks the limit again.
+    // Reconnect to pick up the new limit. Each reconnect triggers another check.
     if (bytes >= maxPayloadNeededBytes)
       for (const each of Object.values(this.#context.connections)) each.reconnect().catch(() => undefined);
     this.#askLater();
@@ -53,7 +56,7 @@ export class PayloadWatch {
 
   async #limitOfNewConnection(): Promise<number> {
     const connection = await openTrialConnection(this.#context);
-    // The limit of an account arrives after the login.
+    // Flush first, because the server sends the account's limit only after the login.
     await connection.flush();
     const bytes = connection.info?.max_payload ?? 0;
     await connection.close();

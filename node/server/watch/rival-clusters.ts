@@ -1,25 +1,26 @@
 /**
- * Finds two clusters of the same name on one NATS. Such clusters began while they could not hear each other. Both answer
- * requests to "the leader", and the wrong one may acknowledge a write. All members judge by the same statuses which cluster
- * goes on answering: the one with more voters, then the one that began first. The others stand aside: they keep their data,
- * report the conflict, and answer nobody until an operator has decided.
+ * Detects two clusters with the same name on one NATS system, which can happen if they were founded while they could
+ * not reach each other. Both would answer requests to "the leader", and the wrong one might acknowledge a write. From
+ * the same statuses, all members decide which cluster keeps answering: the one with more voters or, in a tie, the older
+ * one. The other clusters *stand aside*: they keep their data, report the conflict, and answer no requests until an
+ * operator resolves it.
  *
- * A cluster counts from the moment it is heard with a quorum, so that the remains of a dead cluster stop nobody. It counts
- * for as long as any of its members is heard, so that an election in it changes nothing.
+ * A cluster becomes a rival only once it reports a quorum, so that the remains of a dead cluster cannot stop a live
+ * one. It remains a rival as long as any of its members publishes a status, so that an election in it changes nothing.
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 import type { Context } from '../context/index.js';
 
-/** The properties that decide between clusters of one name. */
+/** The properties that decide which of several clusters with the same name has priority. */
 export interface Standing {
   readonly clusterId: string;
   readonly voters: number;
-  /** Time of the cluster's beginning in milliseconds since 1970, by its founder's clock. */
+  /** When the cluster was founded, in milliseconds since 1970 by its founder's clock. */
   readonly begunAt: number;
 }
 
-/** A cluster without any status for this long is gone. */
+/** A cluster is forgotten if none of its members has published a status for this long. */
 const forgottenMs = 10_000;
 const rivalsMax = 16;
 const alarm = 'standing-aside';
@@ -38,14 +39,14 @@ export class RivalClusters {
     return this.#standsAside;
   }
 
-  /** Whether another cluster of this name is heard, whichever takes precedence. */
+  /** Whether another cluster with this name is present, regardless of which has priority. */
   get isAnyHeard(): boolean {
     return this.#rivals.size > 0;
   }
 
   /**
-   * Takes every status that is heard, including this controller's own, and also removes clusters that are no longer heard. A
-   * status with this controller's id may come from another process.
+   * Called for every received status, including this controller's own. Also forgets the clusters that have gone silent.
+   * `isOwn` can be overridden because a status with this controller's id may come from another process.
    */
   heard(status: NodeStatus, isOwn = status.node === this.#context.nodeId): void {
     const { clock, signals } = this.#context;
@@ -81,7 +82,7 @@ export class RivalClusters {
   }
 }
 
-/** Null if the controller belongs to no cluster. */
+/** Returns the standing of the controller's cluster, or null if the controller belongs to no cluster. */
 export function standingOf({ clusterId, state, raft, members }: NodeStatus): Standing | null {
   if (clusterId === null || (state !== 'member' && state !== 'standalone')) return null;
   const begunAt = Math.min(...members.map(({ addedAt }) => addedAt));
@@ -94,7 +95,7 @@ export function outranks(one: Standing, other: Standing): boolean {
   return one.clusterId < other.clusterId;
 }
 
-/** Whether the controller's cluster takes writes, as far as the controller knows. */
+/** Whether the controller's cluster accepts writes, as far as the controller knows. */
 export function isServed({ state, raft }: NodeStatus): boolean {
   return state === 'standalone' || (state === 'member' && raft?.hasQuorum === true);
 }

@@ -1,15 +1,15 @@
 /**
- * Detects messages whose content names another sender than their subject. If NATS binds names to subjects, that is
- * impossible, so it means that a client uses another's name, or that two clients share one name. Also detects another
- * process with the id of this controller, because all others take the two for one.
+ * Detects messages in which the sender differs from the sender in the subject. This cannot happen if NATS permissions
+ * bind names to subjects, so it means that a client uses the name of another client, or that two clients share a name.
+ * Also reports a second process with this controller's id, because the other controllers would treat the two as one.
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Context } from '../context/index.js';
 
-/** The alarm stays for this long after the last such message. */
+/** The alarm stays raised for this long after the last mismatched message. */
 const alarmMs = 10 * 60_000;
 const code = 'sender-mismatch';
-/** Each process publishes its status every second; after this silence the second process is gone. */
+/** The second process is considered gone if its status, which it publishes every second, is missing for this long. */
 const twinGoneMs = 10_000;
 
 export class SenderWatch {
@@ -22,7 +22,7 @@ export class SenderWatch {
     this.#context = context;
   }
 
-  /** `claimed`: the sender named in the message; `bound`: the sender named by the subject. */
+  /** Reports a mismatch. `claimed` is the sender in the message, and `bound` is the sender in the subject. */
   mismatch(what: string, claimed: string, bound: string): void {
     const { clock, alarms } = this.#context;
     this.rejected += 1;
@@ -39,7 +39,7 @@ export class SenderWatch {
     this.#stopTimer = clock.after(alarmMs, () => alarms.clear(code));
   }
 
-  /** A status with this controller's id that another process has sent. */
+  /** Reports that another process has published a status with this controller's id. */
   twin({ node, startedAt, clusterId }: NodeStatus): void {
     const { clock, alarms } = this.#context;
     alarms.raise('id-in-use', {

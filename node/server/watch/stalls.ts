@@ -1,4 +1,4 @@
-/** Reports stalled writes on a leader, and their end, in status and log. */
+/** Reports in the status and the log when writes stall on a leader, and when they resume. */
 
 import type { Context } from '../context/index.js';
 

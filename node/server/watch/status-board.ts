@@ -1,4 +1,4 @@
-/** The last status of every controller with this cluster's name, itself included. */
+/** Keeps the latest status of every controller with this cluster's name, including this controller. */
 import { parseJson } from '../../../messaging/api-client.js';
 import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { Subscription } from '../../../messaging/nats/connection.js';
@@ -11,11 +11,14 @@ import type { SenderWatch } from './senders.js';
 
 export interface HeardStatus {
   readonly status: NodeStatus;
-  /** Monotonic, milliseconds. */
+  /** When the status was received, in milliseconds on the monotonic clock. */
   readonly heardAtMs: number;
-  /** Statuses of an earlier incarnation that arrived after this one's. One may be late; two prove a second process. */
+  /**
+   * Number of statuses of an earlier incarnation that arrived after a status of this incarnation. One may just have
+   * been delayed, but two prove that a second process is running.
+   */
   readonly strays: number;
-  /** Monotonic time of the last of them, in milliseconds. */
+  /** When the last stray status arrived, in milliseconds on the monotonic clock. */
   readonly strayAtMs: number;
 }
 
@@ -23,13 +26,17 @@ export interface StatusBoardParts {
   readonly senders: Pick<SenderWatch, 'mismatch'>;
 }
 
-/** Bound on statuses per second. A controller publishes one every 25 ms at most, so this leaves room. */
+/**
+ * Rate limit on the statuses of one sender. A controller publishes at most one every 25 ms, so this leaves a margin.
+ */
 const statusesPerSecondMax = 200;
-/** Bound on the size of a status, above that of the largest possible cluster. */
+/** Maximum size of a status. The status of the largest possible cluster is smaller. */
 const statusBytesMax = 512 * 1024;
-/** A process that is silent for this long has ended, so a new one with its id is no duplicate. */
+/**
+ * A process that is silent for this long is assumed to have exited, so a new process with its id is not a duplicate.
+ */
 const endedAfterMs = 5_000;
-/** Bound on remembered controllers; the one that was silent longest is forgotten first. */
+/** Maximum number of tracked controllers. The one that has been silent longest is evicted first. */
 const controllersMax = 128;
 
 export class StatusBoard {
@@ -76,14 +83,14 @@ export class StatusBoard {
     this.#subscription?.unsubscribe();
   }
 
-  /** Our own statuses are noted before they are published. */
+  /** Whether this process published the status. Its own statuses are recorded before they come back from NATS. */
   #isOwn(status: NodeStatus): boolean {
     const own = this.#heard.get(this.#context.nodeId)?.status;
     // This process may have raised its incarnation since it published the status.
     return own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation);
   }
 
-  /** Whether the status comes from an old directory of an id that was joined again. */
+  /** Whether the status comes from the old data directory of an id that has been joined again. */
   #isReplaced({ node, clusterId, generation = 0 }: NodeStatus): boolean {
     const { state, storage } = this.#context;
     const meta = state.hasModel ? storage.model.meta() : undefined;
@@ -92,7 +99,8 @@ export class StatusBoard {
 
   note(status: NodeStatus): void {
     if (status.node !== this.#context.nodeId && this.#isReplaced(status)) {
-      // Listeners tell it of its removal, but it must not stand in for the member that has its id now.
+      // Pass the status to the listeners, which notify the sender of its removal. Do not store it, because it would
+      // replace the status of the member that now has this id.
       for (const listener of this.#listeners) listener(status);
       return;
     }
@@ -101,7 +109,8 @@ export class StatusBoard {
     const held = entry?.status;
     const now = this.#context.clock.monotonicMs();
     const hasEnded = entry !== undefined && now - entry.heardAtMs > endedAfterMs;
-    // A directory that was made blank counts its starts anew, so the start time tells which incarnation is later.
+    // Resetting a directory restarts its incarnation count, so the start time is also needed to tell which process is
+    // later.
     if (
       entry !== undefined &&
       !hasEnded &&
@@ -114,7 +123,7 @@ export class StatusBoard {
     }
     const sameIncarnation = held !== undefined && isSameIncarnation(status, held);
     if (held !== undefined && sameIncarnation && status.sequence < held.sequence) return;
-    // Two processes may each be the later one by one of the two measures.
+    // The order of two processes is unclear if one has the higher incarnation and the other has the later start time.
     const isOrderUnclear =
       held !== undefined &&
       !hasEnded &&
@@ -142,7 +151,7 @@ export class StatusBoard {
     return this.#heard.get(node);
   }
 
-  /** Ids of the other controllers of this cluster that are heard now. */
+  /** Ids of the other controllers of this cluster that have recently published a status. */
   othersOf(clusterId: string | null): readonly string[] {
     const now = this.#context.clock.monotonicMs();
     return this.all()
@@ -150,7 +159,7 @@ export class StatusBoard {
       .flatMap(({ status }) => (clusterId === null || status.node === this.#context.nodeId ? [] : [status.node]));
   }
 
-  /** Facts for the judgement of health. */
+  /** Returns the input for the evaluation of the cluster's health. */
   facts(cluster: string, isConnected: boolean): ClusterFacts {
     const now = this.#context.clock.monotonicMs();
     return {

@@ -32,7 +32,10 @@ export class SubscriptionWatch {
     this.#cancel ??= clock.after(askEveryMs, () => void this.#ask());
   }
 
-  /** The next connection repeats all subscriptions, and is refused again if the limit still applies. */
+  /**
+   * Clears the alarm once all affected connections have disconnected. A reconnect sends all subscriptions again, so the
+   * alarm is raised again if the limit still applies.
+   */
   disconnected(connection: keyof Connections): void {
     if (!this.#lacking.delete(connection) || this.#lacking.size > 0) return;
     this.stop();
@@ -49,7 +52,7 @@ export class SubscriptionWatch {
     const isRaised = await this.#allowsEnough().catch(() => false);
     if (this.#cancel !== asking) return;
     this.#cancel = this.#context.clock.after(askEveryMs, () => void this.#ask());
-    // A new connection repeats all subscriptions.
+    // Reconnect, which sends all subscriptions again.
     if (isRaised) for (const name of this.#lacking) this.#context.connections[name].reconnect().catch(() => undefined);
   }
 
@@ -64,7 +67,8 @@ export class SubscriptionWatch {
     try {
       for (let count = 0; count < controllerSubscriptionsNeeded; count += 1)
         connection.subscribe(`${inbox}.trial.${count}`);
-      // Refusals arrive before the answer to a flush, but are handed on a turn later.
+      // Refusals arrive before the answer to a flush, but are delivered one turn of the event loop later, so flush
+      // twice.
       await connection.flush();
       await connection.flush();
       return !isRefused;

@@ -1,12 +1,14 @@
 /**
- * Decides which log of the cluster is valid, as one controller sees it. Recovery begins a new log on one survivor. Other
- * members may return with the old log, alone or as a majority that can elect a leader. A controller that hears of a log with
- * a higher epoch is left behind: it records that durably and stops serving. A controller that hears of a log with a lower
- * epoch tells the sender. Two logs of the same epoch with different ids come from two operators who did not know of each
- * other: only a person can choose, and all controllers that hear of both raise an alarm.
+ * Decides, from one controller's point of view, which log of the cluster is valid. A recovery starts a new log on one
+ * survivor. Other members may later return with the old log, either alone or as a majority that can elect a leader.
+ * When a controller learns of another log, there are three cases:
+ * - The other log has a higher epoch. This controller is *left behind*: it records that durably and stops serving.
+ * - The other log has a lower epoch. This controller notifies the sender.
+ * - The logs have the same epoch but different ids, because two operators ran a recovery independently. Only an
+ *   operator can choose between them, so every controller that sees both raises an alarm.
  *
- * The sources are statuses (once a second, on change, and at each start) and Raft messages. A controller that was left
- * behind also passes on the timeline that replaced its own.
+ * Controllers learn of other logs from Raft messages and from statuses, which are published once a second, on every
+ * change and at each start. A controller that was left behind also passes on the timeline that replaced its own.
  */
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
@@ -14,11 +16,11 @@ import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { isRemoved } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 
-/** A controller that was left behind is told at most this often by each of the others. */
+/** Minimum interval at which this controller notifies a controller that was left behind. */
 const tellEveryMs = 100;
-/** Bound on controllers remembered as told or in conflict. */
+/** Maximum number of controllers that are tracked as notified, or as in conflict. */
 const rememberedMax = 128;
-/** An alarm about a controller ends after this silence. */
+/** The alarm about a conflict is cleared if the other controller has been silent for this long. */
 const conflictForgottenMs = 60_000;
 
 export class TimelineWatch {
@@ -31,7 +33,7 @@ export class TimelineWatch {
     context.signals.on('otherLog', (from, timeline, relation) => this.otherLog(from, timeline, relation));
   }
 
-  /** Takes every status that is heard, including this controller's own. */
+  /** Called for every received status, including this controller's own. */
   heard(status: NodeStatus): void {
     const { nodeId, storage, state: own } = this.#context;
     this.#forgetSilent();
@@ -42,14 +44,15 @@ export class TimelineWatch {
     const relation = otherLogOf(held, status.logTimeline);
     if (relation !== undefined && status.logTimeline !== null)
       return this.otherLog(status.node, status.logTimeline, relation, status.state === 'removed');
-    // The model here belongs to the old log, whose removals and timelines do not hold in the new one.
+    // This controller's model belongs to the old log, so its removals and timelines do not apply to the new log.
     if (own.isLeftBehind) return this.#agrees(status.node);
-    // A learner never sends the first message: if it was removed while it was away, it would wait for a leader for ever.
+    // Notify a member that was removed while it was away. A learner never sends the first message, so it would
+    // otherwise wait for a leader forever.
     const { node, state, generation = 0 } = status;
     const configuration = storage.model.meta()?.configuration;
     if (state === 'member' && configuration !== undefined && isRemoved(configuration, node, generation))
       this.#sendRemoved(node, generation);
-    // Timelines in one log follow each other. Two with the same epoch could only come from two leaders at once.
+    // The timelines of one log form a sequence. Two with the same epoch could only come from two simultaneous leaders.
     const mine = own.timeline();
     const theirs = status.position?.timeline;
     if (mine !== null && theirs !== undefined && relateTimelines(mine, theirs) === 'conflict')
@@ -89,7 +92,8 @@ export class TimelineWatch {
         peers: [{ id: node }],
         message: `${node} has returned with data from before the recovery; it is told that it was removed`,
       });
-    // The timeline in the envelope tells the old directory. A new member of that id has a later generation, and ignores this.
+    // The controller with the old directory learns from the timeline in the envelope that it was left behind. A new
+    // member with the same id has a later generation, and ignores this message.
     this.#sendRemoved(node, 0);
   }
 

@@ -1,15 +1,15 @@
 /**
- * Finds members without a common protocol version. Such members drop each other's messages. The cause is an upgrade that
- * skipped the versions between, and only an operator can correct it. So both controllers raise an alarm for as long as the
- * condition lasts.
+ * Detects members that have no protocol version in common, and therefore drop each other's messages. The cause is an
+ * upgrade that skipped intermediate versions, which only an operator can correct. Both controllers raise an alarm for
+ * as long as the condition lasts.
  */
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Context } from '../context/index.js';
 
-/** Bound on members remembered as incompatible. */
+/** Maximum number of members that are tracked as incompatible. */
 const rememberedMax = 128;
-/** An alarm about a controller ends after this silence. */
+/** The alarm is cleared if the incompatible controller has been silent for this long. */
 const forgottenMs = 60_000;
 
 export class VersionWatch {
@@ -21,7 +21,10 @@ export class VersionWatch {
     context.signals.on('otherVersion', (from, theirs) => this.refused(from, theirs));
   }
 
-  /** A message of `node`, a member of this cluster, was dropped because there is no common protocol version. */
+  /**
+   * Raises the alarm for `node`, a member of this cluster whose message was dropped for lack of a common protocol
+   * version.
+   */
   refused(node: string, theirs: VersionRange): void {
     const { alarms, clock, protocol: ours, nodeId } = this.#context;
     this.#refusedAtMs.delete(node);
@@ -36,7 +39,7 @@ export class VersionWatch {
     });
   }
 
-  /** Takes every status that is heard, including this controller's own. */
+  /** Called for every received status, including this controller's own. */
   heard({ node, clusterId, protocol, state }: NodeStatus): void {
     this.#forgetSilent();
     if (node === this.#context.nodeId) return;
