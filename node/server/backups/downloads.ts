@@ -1,6 +1,6 @@
 /**
- * Snapshots that operators fetch with `quorate snapshot save`. Each is written to the folder for transfers, which is emptied at
- * every start, and is deleted when its reader has finished or is gone.
+ * Snapshots that operators download with `quorate snapshot save`. Each is written to the transfer folder, which is
+ * emptied at every start. A snapshot is deleted when its client has finished or has stopped reading.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,11 +9,11 @@ import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.
 import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 
-/** Each download takes as much disk space as the model. */
+/** Maximum number of concurrent downloads. Each takes as much disk space as the model. */
 export const downloadsMax = 2;
 /** A download that is not read for this long is deleted. */
 export const downloadIdleMsMax = 60_000;
-/** As base64, a piece stays well below the `max_payload` that controllers need anyway. */
+/** Size of a chunk. Even in base64, it stays well below the `max_payload` that controllers require anyway. */
 const pieceBytes = 192 * 1024;
 
 export class SnapshotDownloads {
@@ -46,7 +46,7 @@ export class SnapshotDownloads {
     return { id, sizeBytes: file.sizeBytes, sha256: file.sha256, position: file.manifest.meta.position };
   }
 
-  /** Reading at the end of the file deletes it. @throws QuorateError `not-found` */
+  /** Returns one chunk. A read at the end of the file deletes the snapshot. @throws QuorateError `not-found` */
   read({ id, offset }: ApiParsedParams<'snapshot.read'>): ApiResult<'snapshot.read'> {
     const download = this.#open.get(id);
     if (download === undefined)
@@ -82,7 +82,7 @@ export class SnapshotDownloads {
     try {
       if (path !== undefined) rmSync(path, { force: true });
     } catch {
-      // A failing disk raises an alarm of its own, and the next start empties the folder.
+      // Ignore the error. A failing disk raises its own alarm, and the next start empties the folder.
     }
   }
 }

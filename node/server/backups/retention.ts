@@ -1,6 +1,6 @@
 /**
- * Decides which scheduled backups are deleted. Retention counts only the backups of one cluster id, in the order in which
- * they were written. The time of day plays no part, because a clock may have been wrong.
+ * Decides which scheduled backups are deleted. Retention counts only the backups of one cluster id, in the order in
+ * which they were written. It does not rely on timestamps, because a clock may have been wrong.
  */
 import { comparable } from '../../../messaging/position.js';
 import type { SnapshotManifest } from '../../storage/index.js';
@@ -14,7 +14,7 @@ export function newestFirst<Each extends Backup>(backups: readonly Each[], clust
   return backups.filter(({ manifest }) => manifest.meta.clusterId === clusterId).sort((a, b) => compare(b, a));
 }
 
-/** Backups of versions before 0.3.0 have no sequence number; their positions show their order. */
+/** Orders backups by sequence number. Backups from versions before 0.3.0 have none, and are ordered by position. */
 function compare({ manifest: one }: Backup, { manifest: other }: Backup): number {
   return (
     (one.sequence ?? 0) - (other.sequence ?? 0) ||

@@ -1,9 +1,10 @@
 /**
- * Scheduled backups: snapshots at a fixed interval, in a folder that may be mounted or synchronised from elsewhere. A
- * snapshot is written in the data directory and then copied by another process (`BackupFolder`), so that a folder that hangs
- * costs only the backups. The copy gets its final name only when it is complete, and counts only after it was read back and
- * verified. Then older ones are deleted, but only those written by this schedule (`retention.ts`). The status shows the
- * result of the last backup; a failed or overdue backup raises an alarm.
+ * Writes scheduled backups: snapshots at a fixed interval, in a folder that may be mounted or synchronised from
+ * elsewhere. A snapshot is written to the data directory and then copied by another process (`BackupFolder`), so that a
+ * hanging folder affects only the backups. The copy gets its final name only when it is complete, and counts as a
+ * backup only after it has been read back and verified. Older backups are then deleted, but only those that this
+ * schedule wrote (`retention.ts`). The status shows the result of the last backup, and a failed or overdue backup
+ * raises an alarm.
  */
 
 import { rm } from 'node:fs/promises';
@@ -24,14 +25,14 @@ interface OwnBackup {
   readonly manifest: SnapshotManifest;
 }
 
-/** A controller that has just started has more urgent work. */
+/** Delay before the first backup, because a controller that has just started has more urgent work. */
 const firstAfterMs = 2_000;
-/** After a failure, the next attempt comes before the next interval, but not at once. */
+/** Bounds on the retry delay after a failed backup. The delay is never longer than the interval of the schedule. */
 const retryMinMs = 1_000;
 const retryMaxMs = 300_000;
 /** Interval of checks for an overdue backup. */
 const lookEveryMs = 1_000;
-/** A backup is overdue when it is late by a whole interval, and by at least this. */
+/** A backup is overdue when it is late by a whole interval plus this grace period. */
 const graceMs = 10_000;
 
 const failedKey = 'backup-failed';
@@ -46,10 +47,12 @@ export class ScheduledBackups {
   #nextAt: number;
   #cancel: (() => void) | undefined;
   #stopLooking: (() => void) | undefined;
-  /** Monotonic time since when a backup has been possible. */
+  /**
+   * Monotonic time since which the next backup has been awaited: the last success, or when the controller got a model.
+   */
   #waitingSinceMs: number;
   #isRunning = false;
-  /** The file system on which the folder was found; undefined until it was found once. */
+  /** Device number of the folder's file system. Undefined until the folder has been found once. */
   #device: number | undefined;
 
   constructor(context: Context, schedule: BackupSchedule) {
@@ -72,7 +75,7 @@ export class ScheduledBackups {
     if (this.#stopLooking === undefined) return;
     const { everyMs } = this.#schedule;
     const age = this.#last === null ? everyMs : clock.now() - this.#last.at;
-    // After a clock was set back, the next backup must not be delayed for ever.
+    // A negative age means that the clock was set back, which must not delay the next backup indefinitely.
     this.#plan(Math.max(Math.min(firstAfterMs, everyMs), age < 0 ? 0 : everyMs - age));
   }
 
@@ -89,7 +92,7 @@ export class ScheduledBackups {
     return { directory, everyMs, keep, last: this.#last, failure: this.#failure, nextAt: this.#nextAt };
   }
 
-  /** Undefined if there is no model to back up. */
+  /** Returns the model's metadata, or undefined if there is no model to back up. */
   #meta(): ModelMeta | undefined {
     const { state, storage } = this.#context;
     return state.hasModel ? storage.model.meta() : undefined;
@@ -163,15 +166,16 @@ export class ScheduledBackups {
   }
 
   /**
-   * Lists the folder, and creates it only if it was never found. When a mount vanishes, its mount point stays behind, and
-   * backups there would fill the local disk while the operator believes that they are elsewhere.
+   * Lists the folder, and throws if it has vanished or is on another file system. The folder is created only if it has
+   * never been found. When a mount disappears, its mount point remains, and backups written there would fill the local
+   * disk while the operator believes that they are stored elsewhere.
    */
   async #namesInSameFolder(): Promise<readonly string[]> {
     const { directory } = this.#schedule;
     const found = await this.#folder.run('look', this.#device === undefined);
     const remedy = 'Mount its file system again. If the change is intended, restart the controller.';
     if (found === null) throw new QuorateError('invalid-path', `${directory} has vanished`, { remedy });
-    // A file system may get another device number when it is mounted again; the last backup then identifies it.
+    // A file system may get another device number when it is remounted. It is then recognised by the last backup in it.
     const holdsLast = this.#last !== null && found.names.includes(basename(this.#last.path));
     if (found.device !== (this.#device ?? found.device) && !holdsLast)
       throw new QuorateError('invalid-path', `${directory} is no longer the same file system`, { remedy });
@@ -228,7 +232,7 @@ export class ScheduledBackups {
     });
   }
 
-  /** `CLUSTER-NODE-scheduled-20261121T073053123Z.snapshot`. */
+  /** Returns a file name such as `CLUSTER-NODE-scheduled-20261121T073053123Z.snapshot`. */
   #nameAt(at: number): string {
     return `${this.#prefix}${new Date(at).toISOString().replace(/[-:.]/g, '')}.snapshot`;
   }
@@ -238,8 +242,8 @@ export class ScheduledBackups {
   }
 
   /**
-   * Checks the manifest, because names are ambiguous: controller `n` of cluster `a-b` and controller `b-n` of cluster `a`
-   * use the same, and may share a folder.
+   * Whether this schedule wrote the backup, according to its manifest. File names are ambiguous: controller `n` of
+   * cluster `a-b` and controller `b-n` of cluster `a` use the same names, and may share a folder.
    */
   #hasWritten(manifest: SnapshotManifest | null): manifest is SnapshotManifest {
     const { nodeId, cluster } = this.#context;

@@ -1,7 +1,8 @@
 /**
- * Deals with routers that do not hold the cluster's model, where that begins no timeline (see `lost-history.ts`). A router
- * with other contents at a position of this history is reloaded alone. A router that holds what this history never had keeps
- * it, because it may be the last copy, and an alarm names the command that decides.
+ * Handles routers whose model differs from the cluster's, in the cases in which no new timeline begins (see
+ * `lost-history.ts`). A router that has different contents at a position of this timeline is reloaded individually. A
+ * router that has data which this timeline never had keeps it, because it may be the last copy. An alarm then names the
+ * command with which an operator can decide.
  */
 import { formatPosition } from '../../../messaging/position.js';
 import { formatCount } from '../../../messaging/text/words.js';
@@ -13,7 +14,7 @@ export interface DivergedRoutersParts {
 }
 
 const reloadEveryMs = 60_000;
-/** A router that still differs this long after its first reload has not taken the model. */
+/** If a router still differs this long after its first reload, the reload has failed. */
 const reloadTakesMs = 15_000;
 
 export class DivergedRouters {
@@ -26,7 +27,10 @@ export class DivergedRouters {
     this.#parts = parts;
   }
 
-  /** Returns whether a reload is under way, whose result has to be compared. */
+  /**
+   * Reloads the differing routers, and raises an alarm for those whose reload has failed. Returns whether a reload is
+   * in progress, in which case the routers have to be compared again.
+   */
   reload(differing: readonly string[], nowMs: number): boolean {
     const { log, alarms } = this.#context;
     const { routers } = this.#parts;
@@ -71,14 +75,14 @@ export class DivergedRouters {
     });
   }
 
-  /** The next leader raises its own alarms. */
+  /** Clears the alarms. The next leader raises its own. */
   stop(): void {
     this.reload([], 0);
     this.report([]);
   }
 }
 
-/** `router edge-1 and 2 more` */
+/** Formats a list of routers, for example `router edge-1 and 2 more`. */
 export function routersInWords([first, ...others]: readonly string[]): string {
   return others.length === 0 ? `router ${first}` : `router ${first} and ${formatCount(others.length)} more`;
 }

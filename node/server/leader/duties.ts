@@ -1,6 +1,7 @@
 /**
- * Duties of the leader besides replication. The leader publishes committed changes (also those that the last leader may have missed),
- * keeps what the model says of the members up to date, and tells of members that come and go.
+ * Duties of the leader besides replication. The leader publishes committed changes, including those that the previous
+ * leader may not have published. It also keeps the members' records in the model up to date, and publishes events when
+ * members connect or disconnect.
  */
 
 import { encode } from '@msgpack/msgpack';
@@ -26,12 +27,12 @@ export interface LeaderDutiesParts {
   readonly compare: ModelWatchParts['compare'];
 }
 
-/** Changes published at a time, so that a long history blocks other work for only about a millisecond. */
+/** Number of changes to publish at a time, so that a long backlog blocks other work for only about a millisecond. */
 const publishSliceMax = 100;
 const watchEveryMs = 250;
-/** A controller of another cluster that is silent for this long is gone. */
+/** A controller of another cluster is considered gone if it has been silent for this long. */
 const foreignForgottenMs = 10_000;
-/** A member that came back blank is told again after this long. */
+/** Interval at which a member that came back blank is asked again to return to the cluster. */
 const callBackEveryMs = 3_000;
 const callBackTimeoutMs = 2_000;
 
@@ -45,7 +46,7 @@ export class LeaderDuties {
   #stopWatching: (() => void) | undefined;
   /** When each blank member was last called back. */
   readonly #calledBackAt = new Map<string, number>();
-  /** How many members have answered since this controller leads. */
+  /** Number of members that have answered since this controller became the leader. */
   #answered = 0;
   #publishing = false;
   #describing = false;
@@ -74,12 +75,12 @@ export class LeaderDuties {
   start(): void {
     this.#connected.clear();
     this.#stopWatching = this.#context.clock.every(watchEveryMs, () => this.#watch());
-    // Writes wait for the new leader, so publish the old leader's remaining changes later.
+    // Writes are waiting for the new leader, so defer publishing the previous leader's remaining changes.
     this.#publishSoon();
     this.#modelWatch.start();
   }
 
-  /** The models of the members, whose difference is an alarm. */
+  /** Compares the models of the members now. A difference raises an alarm. */
   compareModelsNow(): void {
     this.#modelWatch.compareNow();
   }
@@ -89,7 +90,7 @@ export class LeaderDuties {
     this.#modelWatch.stop();
     this.#stopWatching?.();
     this.#stopWatching = undefined;
-    // The next leader raises its own alarms; those of this controller would never be cleared.
+    // Clear the alarms about other controllers, which nothing else would clear. The next leader raises its own.
     for (const { status } of this.#parts.board.all()) this.#clearAlarmsOf(status.node);
   }
 
@@ -99,8 +100,8 @@ export class LeaderDuties {
   }
 
   /**
-   * Publishes the changes just applied, in the next turn of the event loop, so that the answers to clients go out first. If
-   * earlier changes are missing, begins with those.
+   * Publishes the changes that were just applied. This happens in the next turn of the event loop, so that the answers
+   * to clients are sent first. If earlier changes are still unpublished, they are published first.
    */
   publishApplied(rows: readonly ChangeRow[]): void {
     const { storage, events } = this.#context;
@@ -133,7 +134,7 @@ export class LeaderDuties {
     });
   }
 
-  /** A change of membership was applied at `index`. */
+  /** Publishes the events for a membership change that was applied at `index`. */
   configured(index: number, before: Configuration, after: Configuration): void {
     const { events, storage } = this.#context;
     this.#modelWatch.membersChanged();
@@ -219,17 +220,17 @@ export class LeaderDuties {
       }
       alarms.clear(`foreign-cluster.${status.node}`);
       const isMember = voters.includes(status.node) || learners.includes(status.node);
-      // A controller that is joining is blank too, but names its cluster.
+      // A joining controller is blank too, but it reports a cluster id.
       if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node, meta);
       else alarms.clear(`lost-log.${status.node}`);
-      // A migration needs a model that stands still while writes are paused.
+      // Do not update records while writes are paused, because a migration needs a model that does not change.
       if (isMember && meta.writesPausedBy === undefined) this.#describe(status);
     }
   }
 
   /**
-   * Calls back a member that has lost its data. It does not know its earlier promises, so it must receive the log before it
-   * votes.
+   * Asks a member that has lost its data to return to the cluster. The member has forgotten its earlier votes and
+   * acknowledgements, so it must receive the log before it votes.
    */
   #callBack(node: string, meta: ModelMeta): void {
     const { alarms, clock, log, transport } = this.#context;
@@ -240,10 +241,10 @@ export class LeaderDuties {
       () => log.warn('past-lost', 'a member came back without its data, and receives it again', { node }),
       (error: unknown) => {
         const { code, message } = toQuorateError(error);
-        // Only this answer proves an older version. After any other failure, the next attempt may succeed.
+        // Only these errors prove that the member runs an older version. After any other error, a retry may succeed.
         if (code !== 'unknown-verb' && code !== 'unsupported-version')
           return log.warn('member-not-recalled', 'a blank member could not be called back', { node, error: message });
-        // A former leader would never clear the alarm.
+        // Do not raise the alarm if leadership was lost in the meantime, because a former leader would never clear it.
         if (this.#stopWatching === undefined) return;
         alarms.raise(`lost-log.${node}`, {
           code: 'lost-log',
@@ -260,7 +261,10 @@ export class LeaderDuties {
     this.#context.alarms.clear(`lost-log.${node}`);
   }
 
-  /** Renews the record of a member whose version, name or addresses have changed. One record at a time. */
+  /**
+   * Updates the record of a member whose version, name or addresses have changed. Only one update is proposed at a
+   * time.
+   */
   #describe(status: NodeStatus): void {
     const { storage, clock } = this.#context;
     const { replica } = this.#parts;

@@ -1,6 +1,6 @@
 /**
- * Proposes feature gates, as leader, when every member reports support for the feature and the model confirms it. The state
- * machine then decides whether the gate is raised (`node/model/gates.ts`).
+ * On the leader, proposes to raise a feature gate when every member supports the feature, according to both its status
+ * and its record in the model. The state machine then decides whether the gate is raised (`node/model/gates.ts`).
  */
 import { type FeatureGate, featureGateNames, featureGates, understandsGate } from '../../../messaging/feature-gates.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
@@ -15,19 +15,19 @@ export interface GateKeeperParts {
   readonly board: StatusBoard;
 }
 
-/** A member that was not heard for longer may be on its way to another version. */
+/** Statuses older than this are ignored, because the member may be restarting with another version. */
 const heardWithinMs = 5_000;
-/** Pause after a refusal or a missing answer. */
+/** Delay before another attempt after a proposal was refused or timed out. */
 const againAfterMs = 5_000;
 
 export interface GateFacts {
   readonly raised: readonly string[];
-  /** Members of the configuration, all of them. */
+  /** All members of the configuration. */
   readonly members: readonly {
     readonly id: string;
     /** Versions in the member's record; null if the record has none yet. */
     readonly described: VersionRange | null;
-    /** Versions in the member's last status; null if it was not heard recently. */
+    /** Versions in the member's latest status; null if there is no recent status. */
     readonly said: VersionRange | null;
   }[];
   readonly operationRunning: boolean;
@@ -54,12 +54,13 @@ export class GateKeeper {
     this.#parts = parts;
   }
 
-  /** Leader only; called again and again. */
+  /** Proposes the next gate that can be raised, if there is one. The leader calls this periodically. */
   look(): void {
     const { clock, storage, log, events } = this.#context;
     const { replica } = this.#parts;
     if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
-    // Gathering the facts reads the records of all operations, and writes wait meanwhile.
+    // Return early if all gates are raised. Gathering the facts reads the records of all operations, which delays
+    // writes.
     if (featureGateNames.every((name) => storage.model.record('gate', name) !== undefined)) return;
     const gate = gateToRaise(this.#facts());
     if (gate === null) return;

@@ -1,6 +1,6 @@
 /**
- * Joins blank controllers that were started with `--bootstrap-expect N`, as leader, while the cluster has fewer than N
- * voters. It starts the same operation as `quorate members join`, with the same checks and record.
+ * On the leader, joins blank controllers that were started with `--bootstrap-expect N` while the cluster has fewer than
+ * N voters. It starts the same operation as `quorate members join`, with the same checks and record.
  */
 import { randomUUID } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -32,7 +32,7 @@ export class LateJoins {
     this.#parts = parts;
   }
 
-  /** As leader. */
+  /** Starts looking for controllers to join. Call this when this controller becomes the leader. */
   start(): void {
     this.stop();
     this.#stopLooking = this.#context.clock.every(lookEveryMs, () => void this.#look());

@@ -2,10 +2,16 @@ import type { HeardLeader } from '../../member/member.js';
 import type { Leadership } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 
-/** Several election timeouts: a quick change of leader is no separate news. */
+/**
+ * Time without a leader after which an event is published. It spans several election timeouts, so that a quick change
+ * of leader does not cause the event.
+ */
 export const leaderlessAfterMs = 1_000;
 
-/** A leader that was asked to take over does so within this time; later, it was elected for another reason. */
+/**
+ * A member that is elected within this time after it was asked to take over counts as a handover. If it is elected
+ * later, the election had another cause.
+ */
 const handoverMaxMs = 2_000;
 
 export class LeadershipNews {
@@ -35,7 +41,8 @@ export class LeadershipNews {
       events.cluster('leadership.gained', { term, leaderId: nodeId, message });
       events.cluster('state.has_leader', { term, leaderId: nodeId, message: `the cluster has a leader: ${nodeId}` });
     }
-    // The controller that reported the loss also reports the recovery: the present leader may not have run at the time.
+    // The controller that reported the loss also reports the recovery, because the current leader may not have been
+    // running at the time of the loss.
     if (leader !== undefined && this.#toldOfLoss)
       events.cluster('quorum.regained', {
         term,
@@ -47,8 +54,8 @@ export class LeadershipNews {
   }
 
   /**
-   * This leader has committed in its term, so writes are possible again. The gap began with the previous leader's last
-   * message.
+   * Publishes that writes have resumed. Call this when this leader has committed an entry in its term. The outage is
+   * measured from the previous leader's last message.
    */
   writable(before: HeardLeader | undefined): void {
     const { clock, events, nodeId } = this.#context;
@@ -69,7 +76,10 @@ export class LeadershipNews {
     });
   }
 
-  /** Forgets the leadership too: the first leader after a migration follows no lost one. */
+  /**
+   * Stops the timer and forgets the leadership, so that the first leader after a migration does not report a lost
+   * predecessor.
+   */
   stop(): void {
     this.#cancelWatch();
     this.#ledTerm = null;
@@ -86,7 +96,8 @@ export class LeadershipNews {
       publishedIndex: events.publishedIndex,
       message: `${nodeId} no longer leads`,
     });
-    // A leader that steps down in its own term has lost its quorum. A higher term means that the others have one.
+    // A leader that steps down in its own term has lost its quorum. A higher term means that the other members have a
+    // quorum.
     if (term !== ledTerm || leader !== undefined) return;
     this.#toldOfLoss = true;
     events.cluster('quorum.lost', {

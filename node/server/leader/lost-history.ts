@@ -1,11 +1,11 @@
 /**
- * Detects from routers that a cluster has lost part of its history. If all controllers came back from older copies, the
- * cluster uses the same indexes again, and a router with a higher index ignores new changes as old ones. The leader then
- * commits one entry that begins a new timeline above all known ones, and every router takes the whole model, including
- * routers that are away now. The journal stays.
+ * Uses the routers to detect that a cluster has lost part of its history. If all controllers were restarted from older
+ * copies, the cluster reuses indexes, and a router with a higher index ignores new changes as old ones. The leader then
+ * commits one entry that begins a new timeline, with an epoch above all known ones. Every router reloads the whole
+ * model, including routers that are currently away. The journal is kept.
  *
- * One router may be faulty, so it is never enough: see {@link witnessesOfLoss}. No timeline begins while another cluster of
- * this name is heard, or within a day of the last one.
+ * A single router may be faulty, so its report alone is never enough: see {@link witnessesOfLoss}. No timeline begins
+ * while another cluster with this name is present, or within a day of the last one.
  */
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
@@ -29,24 +29,33 @@ import { DivergedRouters, routersInWords } from './diverged-routers.js';
 export interface LostHistoryParts {
   readonly replica: Replica;
   readonly board: Pick<StatusBoard, 'get'>;
-  /** The router service asks this class about routers' contents, so it is built later. */
+  /**
+   * A getter, because the router service depends on this class for verdicts on routers' contents and is constructed
+   * later.
+   */
   readonly routers: () => RouterService | undefined;
-  /** Whether another cluster of this name is heard, or an operation runs that may begin a timeline itself. */
+  /** Whether another cluster with this name is present, or an operation is running that may begin a timeline itself. */
   readonly mustWait: () => boolean;
 }
 
 type Witness = Pick<Claim, 'id' | 'position'>;
 
 const lookEveryMs = 500;
-/** After a start, others and their routers need a moment to be heard. */
+/** Delay before the first decision, so that there is time to hear from other controllers and their routers. */
 const firstLookMs = 5_000;
-/** A reload ends a router's testimony, so all routers get two heartbeats to be heard and compared before the first. */
+/**
+ * Delay before the first reload. A reload destroys the evidence on a router, so all routers first get two heartbeat
+ * intervals to report and be compared.
+ */
 const firstReloadMs = 12_000;
-/** For this long after a timeline began here, the alarm stays and no other one begins. */
+/**
+ * After a timeline has begun because of a lost history, the alarm stays raised for this long, and no other such
+ * timeline begins.
+ */
 const lossRememberedMs = 24 * 3_600_000;
 /** Interval for comparing the contents of routers that are new or differed. */
 const compareEveryMs = 60_000;
-/** Routers with equal contents are asked again after this time. It is long because each comparison copies the model. */
+/** Verified routers are compared again after this time. It is long because each comparison copies the model. */
 const verdictLastsMs = 600_000;
 const compareForMs = 10_000;
 const alarm = 'history-lost';
@@ -75,7 +84,7 @@ export class LostHistory {
     this.#diverged = new DivergedRouters(context, parts);
   }
 
-  /** As leader. */
+  /** Starts the periodic checks. Call this when this controller becomes the leader. */
   start(): void {
     this.stop();
     this.#startedAtMs = this.#context.clock.monotonicMs();
@@ -91,7 +100,10 @@ export class LostHistory {
     this.#context.alarms.clear(alarm);
   }
 
-  /** The reason why a router is not in sync whatever its position says, also while no new timeline may begin. */
+  /**
+   * Returns why a router is not in sync regardless of its position, or undefined if there is no such reason. This also
+   * works while no new timeline may begin.
+   */
   contentsOf({ id, position, isInherited }: Claim): RouterView['contents'] {
     const held = this.#reader.position();
     if (held === null) return undefined;
@@ -116,7 +128,7 @@ export class LostHistory {
       else this.#arrival.end();
       if (!hasListened) return;
       const isAnyDiverged = this.#objections().length > 0 || this.#differing().length > 0;
-      // A deposed leader may itself be behind the routers without knowing it.
+      // Confirm leadership first. A deposed leader may itself be behind the routers without knowing it.
       if (isAnyDiverged) await readBarrier(replica);
       if (this.#stopLooking === undefined) return;
       if (isAnyDiverged) await this.#decide(now);
@@ -125,7 +137,7 @@ export class LostHistory {
         this.#isReloading = false;
       }
     } catch {
-      // Without a quorum nothing can be decided; the next look tries again.
+      // Nothing can be decided without a quorum. The next check tries again.
     } finally {
       this.#looking = false;
     }
@@ -140,8 +152,9 @@ export class LostHistory {
     if (mustWait()) return this.#diverged.report(objections);
     const { voters } = meta.configuration;
     const isCopied = voters.filter((node) => this.#isCopy(node)).length * 2 > voters.length;
-    // A router that once matched this history has gone wrong since, and says nothing about the cluster's past.
-    // The verdict on a router that is being reloaded is about contents that it may no longer hold.
+    // Two kinds of routers do not count as evidence of a lost history. A router that once matched this timeline has
+    // become faulty since. For a router that is being reloaded, the verdict is about contents that it may no longer
+    // have.
     const unverified = differing.filter(
       ({ id }) => !this.#arrival.wasVerified(id) && !this.#diverged.isReloading(id, now),
     );
@@ -154,7 +167,7 @@ export class LostHistory {
     this.#isReloading = this.#diverged.reload(ids, now);
   }
 
-  /** Whether a controller reports that its data directory was found to be a copy in the present timeline. */
+  /** Whether a controller reports that, during the current timeline, its data directory was detected to be a copy. */
   #isCopy(node: string): boolean {
     const status = this.#parts.board.get(node)?.status;
     return status?.copied === true && status.position?.timeline.id === this.#context.state.timeline()?.id;
@@ -172,7 +185,7 @@ export class LostHistory {
     return this.#parts.routers()?.objections() ?? [];
   }
 
-  /** Routers with other entities than the model had at their position. */
+  /** Returns the routers whose entities differ from those that the model had at their position. */
   #differing(): readonly Claim[] {
     if (!this.#arrival.anyDiffers) return [];
     const held = this.#reader.position();
@@ -182,7 +195,8 @@ export class LostHistory {
   }
 
   #isComparisonDue(now: number): boolean {
-    // A router that continues on a new timeline takes along whatever was wrong with its model, so compare at once.
+    // Compare immediately after a change of timeline, because a router carries any error in its model over to the new
+    // one.
     const timeline = this.#reader.position()?.timeline.id;
     if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#beginComparison(now);
     this.#comparedTimeline = timeline;
@@ -219,11 +233,14 @@ export class LostHistory {
       routers: witnesses.slice(0, 10).map(({ id }) => id),
       epoch: timeline.epoch,
     });
-    // Readers of events treat this like a restore: positions begin anew.
+    // Readers of events treat this like a restore, after which earlier positions no longer apply.
     events.cluster('model.restored', { message });
   }
 
-  /** The record is replicated, and ends with its timeline. One from a clock that was far ahead does not count. */
+  /**
+   * Returns the message about a recent loss of history, if there was one. The record of the loss is replicated, and
+   * lasts until its timeline ends. A record whose time is far in the future is ignored.
+   */
   #recentLoss(): string | undefined {
     const loss = this.#context.storage.model.meta()?.lostHistory;
     const isRecent = loss !== undefined && Math.abs(this.#context.clock.now() - loss.at) < lossRememberedMs;
@@ -245,9 +262,10 @@ export class LostHistory {
 }
 
 /**
- * The routers that prove that the cluster went back in time; none if the evidence is too weak. It takes two routers that hold
- * lost changes of the present timeline, or one together with a majority of voters on copied directories (`isCopied`). A later
- * timeline counts only with such copies, because it may belong to a recovered survivor that is merely silent.
+ * Returns the routers that prove that the cluster was rolled back, or none if the evidence is too weak. Sufficient
+ * evidence is two routers that have lost changes of the current timeline, or one router if a majority of the voters run
+ * on copied directories (`isCopied`). A router on a later timeline counts only in the second case, because its timeline
+ * may belong to a recovered survivor that is merely silent.
  */
 export function witnessesOfLoss(evidence: {
   readonly clusterId: string;

@@ -1,7 +1,8 @@
 /**
- * The leader compares the members' models on a schedule, and at once when there is a reason. A difference raises an alarm that
- * only a comparison of all members ends. The alarm is stored, and a former leader keeps it until the next one has taken it
- * over, so that neither a restart nor an election makes the cluster look healthy.
+ * The leader compares the members' models on a schedule, and immediately when it suspects a difference. A difference
+ * raises an alarm, which is cleared only by a comparison that includes all members. The alarm is persisted, and a
+ * former leader keeps it until the next leader has raised it too, so that neither a restart nor an election makes the
+ * cluster look healthy.
  */
 
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
@@ -16,7 +17,7 @@ export interface ModelWatchParts {
 }
 
 const compareEveryMsDefault = 600_000;
-/** Delay of a new leader's first comparison, and of the next one if a doubt is not settled. */
+/** Delay before a new leader's first comparison, and between comparisons while a difference is known or suspected. */
 const soonMaxMs = 30_000;
 const alarmKey = 'model-differs';
 
@@ -25,9 +26,9 @@ export class ModelWatch {
   readonly #parts: ModelWatchParts;
   #cancel: (() => void) | undefined;
   #comparing = false;
-  /** A comparison was asked for while another one ran. */
+  /** Whether a comparison was requested while another was running. */
   #isAskedAgain = false;
-  /** Members whose alarm `voted-after-loss` has led to a comparison. */
+  /** Members whose alarm `voted-after-loss` has already triggered a comparison. */
   readonly #suspects = new Set<string>();
   readonly #unverified: UnverifiedMembers;
 
@@ -39,7 +40,7 @@ export class ModelWatch {
     if (modelsDiffer !== undefined) this.#raise(modelsDiffer);
   }
 
-  /** As leader. */
+  /** Starts the schedule. Call this when this controller becomes the leader. */
   start(): void {
     this.stop();
     this.#unverified.forgetOld();
@@ -59,19 +60,19 @@ export class ModelWatch {
     if (this.#isAlarmed) this.compareNow();
   }
 
-  /** A member that was away answers the leader again. */
+  /** Called when a member that was away answers the leader again. */
   returned(node: string): void {
     this.#unverified.add(node);
   }
 
-  /** The member holds committed entries that this leader lacks. */
+  /** Reports that the member has committed entries that this leader lacks. */
   diverged(node: string, position: Position): void {
     if (this.#isAlarmed || !this.#members().includes(node)) return;
     const message = `${node} holds acknowledged writes that the leader lacks: another member's disk went back in time`;
     this.#report({ message, remedy: saveAndReplace(node) }, [node], position);
   }
 
-  /** Takes the status of every member, also while this controller does not lead. */
+  /** Called for the status of every member, even while this controller is not the leader. */
   heard(status: NodeStatus): void {
     const { node, raft, alarms } = status;
     const leads = this.#cancel !== undefined;
@@ -119,7 +120,7 @@ export class ModelWatch {
       void this.#compare(members, cancel).then((missed) => {
         ended(missed);
         this.#comparing = false;
-        // The comparison was stopped or restarted meanwhile, so this run ends.
+        // Schedule nothing if the schedule was stopped or restarted during the comparison.
         if (this.#cancel !== cancel) return;
         const isInDoubt = this.#isAlarmed || this.#suspects.size > 0;
         this.#next(this.#isAskedAgain ? 0 : isInDoubt ? this.#soonMs : this.#everyMs);
@@ -128,7 +129,7 @@ export class ModelWatch {
     this.#cancel = cancel;
   }
 
-  /** Returns the members that could not be compared. */
+  /** Runs one comparison, and returns the members that could not be compared. */
   async #compare(members: readonly string[], cancel: () => void): Promise<readonly string[]> {
     const { log } = this.#context;
     const { compare } = this.#parts;
@@ -154,7 +155,7 @@ export class ModelWatch {
     // No comparison was possible, so the last result still counts.
     if (position === null) return;
     if (groups.length < 2) {
-      // The member that differs may be the one that is away.
+      // Clear the alarm only if all members were compared, because a missing member may be the one that differs.
       if (missing.length === 0) this.#clear();
       return log.debug('the models agree', { index: position.index, members: groups[0]?.nodes });
     }

@@ -2,17 +2,23 @@
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { NodeId } from '../../raft/index.js';
 
-/** A member whose disk was slow gets no preference for this long; the time doubles with each relapse. */
+/**
+ * How long a member is not preferred as leader after its disk was slow. The time doubles each time the disk is slow
+ * again.
+ */
 const probationFirstMs = 30_000;
 const probationLastMs = 3_600_000;
 
 const isSlow = ({ alarms }: NodeStatus): boolean => alarms.some(({ code }) => code === 'disk-slow');
 
-/** Remembers slow disks, so that a member whose disk is slow now and then does not take leadership back each time. */
+/**
+ * Remembers which members had a slow disk, so that a member whose disk is intermittently slow does not keep taking
+ * leadership back.
+ */
 export class Probation {
   #members = new Map<NodeId, { readonly isSlow: boolean; readonly forMs: number; readonly untilMs: number }>();
 
-  /** Takes the present statuses, and returns the members on probation. */
+  /** Updates the record from the current statuses, and returns the members on probation. */
   update(statuses: readonly NodeStatus[], nowMs: number): ReadonlySet<NodeId> {
     const before = this.#members;
     this.#members = new Map();
@@ -30,9 +36,10 @@ export class Probation {
 }
 
 /**
- * Priorities by id. A member with a slow disk ranks below all others. One with an alarm of severity error, or on probation,
- * gets no preference. While an operation runs, nobody gets one, so that leadership stays where the operation has put it: an
- * upgrade moves it off the member that is about to stop.
+ * Returns the effective priority of each member. A member with a slow disk ranks below all others. A member that has an
+ * alarm of severity error, or is on probation, gets priority 0. While an operation runs, no member is preferred, so
+ * that leadership stays where the operation has put it. For example, an upgrade moves leadership off the member that is
+ * about to stop.
  */
 export function prioritiesOf(
   statuses: readonly NodeStatus[],

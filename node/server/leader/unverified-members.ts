@@ -1,6 +1,7 @@
 /**
- * Members whose model may have changed unseen since it was last compared: they were restarted, were away, or received lost
- * entries again. A disk that was rolled back leaves no other trace if its member was restarted before the others returned.
+ * Tracks members whose model may have changed unnoticed since it was last compared, because they were restarted, were
+ * away, or received lost entries again. A comparison may be the only way to detect a disk that was rolled back, namely
+ * if its member was restarted before the other members returned.
  */
 import { isRecovering } from '../../../messaging/health/voters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
@@ -8,7 +9,7 @@ import type { Clock } from '../../member/clock.js';
 
 /** The pause after a comparison, as a multiple of its duration, so that a flapping member causes little hashing. */
 const pauseFactor = 3;
-/** The delay for a member that a comparison has missed. It doubles with each further miss. */
+/** Delay before retrying a member that could not be compared. It doubles with each further failure. */
 const firstRetryMs = 1_000;
 
 interface Due {
@@ -47,13 +48,18 @@ export class UnverifiedMembers {
     return this.#clock.monotonicMs() >= Math.max(due.atMs, this.#pausedUntilMs);
   }
 
-  /** For a new leader: its predecessor has dealt with all but the recent reasons. */
+  /**
+   * Forgets all but the recently added members. A new leader calls this, because its predecessor has compared the rest.
+   */
   forgetOld(): void {
     const oldMs = this.#clock.monotonicMs() - this.#pauseMaxMs;
     this.#due = new Map([...this.#due].filter(([, { atMs }]) => atMs > oldMs));
   }
 
-  /** Call this when a comparison begins, and the returned function with the members that it has missed. */
+  /**
+   * Call this when a comparison begins. When it ends, call the returned function with the members that could not be
+   * compared.
+   */
   comparing(): (missed: readonly string[]) => void {
     const [covered, beganMs] = [this.#due, this.#clock.monotonicMs()];
     this.#due = new Map();

@@ -32,13 +32,13 @@ const askTimeoutMs = 1_000;
 const probeTimeoutMs = 3_000;
 const roundTrips = 3;
 /**
- * A new subscription takes a moment to reach all servers of a NATS cluster, while the controller's status may already have
- * arrived by another way. So a controller that was heard just now and does not answer is asked again.
+ * A controller whose status arrived within this time is probed again if NATS reports no responders. A new subscription
+ * takes a moment to reach all servers of a NATS cluster, and the controller's status may arrive earlier.
  */
 const heardJustNowMs = 2_000;
 const probeAttemptsMax = 4;
 const probeAgainMs = 250;
-/** Time between two looks whether all members have answered a new leader. */
+/** Interval for polling whether all members have answered a new leader. */
 const firstAnswerMs = 20;
 
 export function createActions(sources: WorkflowSources, keyReport: Actions['keyReport']): Actions {
@@ -133,7 +133,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     const workflow = workflowOf(parameters);
     const asked = workflow.candidate?.(parameters) ?? workflow.controller(parameters);
     const answer: Probe = asked === null || asked === nodeId ? { type: 'none' } : await probe(asked);
-    // A member that had no time to answer a new leader is neither away nor proved to live.
+    // Wait until all members have had time to answer a new leader. Before that, it is unknown whether they are alive.
     let status = replica.status();
     while (status !== null && progressOf(status).some(isUnheard)) {
       await new Promise<void>((resolve) => clock.after(firstAnswerMs, resolve));
@@ -287,7 +287,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
   };
 }
 
-/** On a standalone controller, every entry is applied at once. */
+/** The leader's facts for a standalone controller, which applies every entry immediately. */
 function leaderAlone(replica: Replica) {
   const [index, { term }] = [replica.appliedIndex, replica.leadership()];
   return { term, committedInTerm: true, lastIndex: index, commit: index, changePending: false, transferringTo: null };

@@ -26,7 +26,7 @@ export async function adoptRouters(
   const { storage, replica } = sources;
   await succeed(sources, given.clusterIds);
   const epoch = Math.max(given.epoch, storage.model.meta()?.position.timeline.epoch ?? 0);
-  // Routers that are away may be on a later timeline than any that is heard.
+  // Jump to a much higher epoch, because routers that are away may be on a later timeline than any that was reported.
   const timeline = createTimelineUnasked([{ id: '', epoch }], () => given.timelineId);
   if (storage.model.meta()?.position.timeline.id === timeline.id) return;
   const { outcome } = await propose(
@@ -38,7 +38,10 @@ export async function adoptRouters(
   if (outcome.type !== 'timeline') throw refusalOf(outcome);
 }
 
-/** Lets the routers of these clusters follow this one, as soon as its epoch is higher than theirs. */
+/**
+ * Records this cluster as the successor of the given clusters. Their routers then follow it as soon as its epoch is
+ * higher than theirs.
+ */
 export async function succeed(sources: WorkflowSources, clusterIds: readonly string[]): Promise<void> {
   const others = clusterIds.filter((id) => id !== sources.storage.model.meta()?.clusterId);
   if (others.length > 0 && isGateRaised(sources.storage.model, 'router-adoption'))

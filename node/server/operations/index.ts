@@ -11,17 +11,20 @@ import type { Context } from '../context/index.js';
 import { createActions } from './actions.js';
 import type { OperationParts } from './sources.js';
 
-/** The same refusal is told again after this time. */
+/** A refusal is published again only if it has not occurred for this long. */
 const sameRefusalMs = 60_000;
 
 export class OperationService {
   readonly #context: Context;
   readonly #parts: OperationParts;
   readonly #engine: OperationEngine;
-  /** The last one that was told. */
+  /** The most recent refusal, and when it last occurred. */
   #refusal = { message: '', atMs: 0 };
   #cancelResume: (() => void) | undefined;
-  /** The last report of the command that revokes a key. It is not replicated, because the command repeats it. */
+  /**
+   * The latest report from the command that revokes a key. It is not replicated, because the command keeps resending
+   * it.
+   */
   #keyReport: { readonly id: string; readonly report: KeyReport; readonly atMs: number } | undefined;
 
   constructor(context: Context, parts: OperationParts) {
@@ -39,7 +42,10 @@ export class OperationService {
     return this.#engine.running();
   }
 
-  /** Clients ask for a plan first, and do not start an operation that its checks stop: so this is where it is refused. */
+  /**
+   * Returns the plan for an operation, and publishes a refusal if its checks fail. The refusal is published here
+   * because clients request a plan first, and do not start an operation whose checks fail.
+   */
   async plan(parameters: WorkflowParameters, { from }: RequestContext): Promise<OperationPlan> {
     this.#checkMode(parameters);
     await readBarrier(this.#parts.replica);
@@ -48,7 +54,7 @@ export class OperationService {
     return plan;
   }
 
-  /** A retry with the same request id finds the operation that the first request began. */
+  /** Starts an operation. A retry with the same request id returns the operation that the first request started. */
   async start(parameters: WorkflowParameters, { requestId, from, origin }: RequestContext): Promise<Operation> {
     this.#checkMode(parameters);
     await readBarrier(this.#parts.replica);
@@ -61,7 +67,10 @@ export class OperationService {
     }
   }
 
-  /** The operator may check again every second until the reason is gone, which is one event. */
+  /**
+   * Publishes the event `operation.refused`. The operator may repeat the checks every second until they pass, so
+   * repeats of the same refusal produce only one event.
+   */
   #tellRefusal(parameters: WorkflowParameters, from: string, { message: why }: QuorateError): void {
     const message = `${from} was refused: ${workflowOf(parameters).title(parameters)}: ${why}`;
     const now = this.#context.clock.monotonicMs();
@@ -85,7 +94,10 @@ export class OperationService {
     return this.#engine.resumeOperation(id, { requestId, requestedBy: from, origin });
   }
 
-  /** Resolves to the present record. @throws QuorateError `not-found` unless the sender has started this operation. */
+  /**
+   * Stores a report from the command that revokes a key, and returns the current record of the operation.
+   * @throws QuorateError `not-found` unless the sender started this operation
+   */
   async reportKey(id: string, report: KeyReport, { from }: RequestContext): Promise<Operation> {
     const { storage, clock } = this.#context;
     await readBarrier(this.#parts.replica);
@@ -104,12 +116,13 @@ export class OperationService {
   }
 
   /**
-   * An operation may also be recorded after this leader has looked for one: a former leader forwards its proposal, or a
-   * proposal is committed after its request has timed out. Nobody else would run that operation, and it would block all others.
+   * Resumes an operation that is recorded after this leader has checked for one. This happens if a former leader
+   * forwards its proposal, or if a proposal is committed after its request has timed out. Without this listener, the
+   * operation would never run, and would block all others.
    */
   readonly #applied = (entries: readonly AppliedEntry[]): void => {
     if (this.#engine.running() !== null || !entries.some(({ outcome }) => outcome.type === 'operation')) return;
-    // Wait until a request that wrote the record here has published it.
+    // Defer the resume, so that a local request that wrote the record can publish it first.
     this.#cancelResume?.();
     this.#cancelResume = this.#context.clock.after(0, () => this.#engine.resume());
   };

@@ -1,4 +1,6 @@
-/** Actions of a migration and of the way back, on the controller concerned: see `node/workflows/actions.ts`. */
+/**
+ * Actions of a migration and of its reversal, on the controller that changes its mode: see `node/workflows/actions.ts`.
+ */
 import { statfsSync } from 'node:fs';
 import type { Position, Timeline } from '../../../messaging/position.js';
 import { createTimeline } from '../../member/start/timeline.js';
@@ -18,7 +20,7 @@ export interface ModeWork {
   readonly actions: ModeActions;
 }
 
-/** After this many heartbeat intervals, every connected router has been heard. */
+/** After this many heartbeat intervals, every connected router has sent a heartbeat. */
 const heartbeatsToHearAll = 2.5;
 
 export function createModeActions(sources: WorkflowSources): ModeWork {
@@ -45,7 +47,7 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
 
   async function routersArrived(except: readonly string[]): Promise<RoutersArrived> {
     const seen = await arrival.look([...except, ...routersOfOtherClusters()]);
-    // A router continues across the change with the model that it had, even if that was wrong.
+    // Reload routers that differ. A router keeps its model across the change of mode, even if that model was wrong.
     for (const router of seen.different) {
       if (!reloaded.has(router)) sources.routers()?.reload(router);
       reloaded.add(router);
@@ -86,7 +88,7 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
   };
 }
 
-/** Timelines of this cluster that are heard; a new one must have a higher epoch than all of them. */
+/** The timelines that controllers of this cluster report. A new timeline must have a higher epoch than all of them. */
 function timelinesOf(board: StatusBoard, clusterId: string): readonly Timeline[] {
   return board
     .all()
@@ -96,8 +98,8 @@ function timelinesOf(board: StatusBoard, clusterId: string): readonly Timeline[]
 }
 
 /**
- * Describes the change of mode. Raft indexes begin at 1, legacy indexes continue above the highest ever used, and terms
- * never fall, because members of an earlier cluster may still exist. Removed ids stay removed. Pure.
+ * Computes a change of mode. Raft indexes start at 1, and legacy indexes continue above the highest that was ever used.
+ * The term never decreases, because members of an earlier cluster may still exist. Removed ids stay removed. Pure.
  */
 export function modeChange(
   meta: ModelMeta,

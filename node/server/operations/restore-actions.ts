@@ -70,7 +70,10 @@ export function createRestoreActions(
     return { file: await gatherFile(file), members: await Promise.all(members) };
   }
 
-  /** Keeps the backup of an earlier run of the same step. In a restore it is up to date, because writes have been paused since. */
+  /**
+   * Writes and verifies a backup, or reuses the one from an earlier run of the same step. During a restore, that backup
+   * is still up to date, because writes have been paused since it was written.
+   */
   async function backUp(name: string): Promise<string> {
     const path = join(sources.backupDirectory, name);
     if (existsSync(path)) await storage.inspectSnapshot(path);
@@ -95,8 +98,8 @@ export function createRestoreActions(
     );
     const { outcome } = await propose({ type: 'model.restore', operation: given.operation, sha256, timeline });
     if (outcome.type !== 'restored') throw refusalOf(outcome);
-    // Only now, or the routers of the file's cluster could take the model that it replaces. If this entry is lost, they keep
-    // their own, and an alarm asks for an adoption.
+    // Adopt the routers of the file's cluster only after the restore, or they could load the model that is being
+    // replaced. If this entry is lost, they keep their own model, and an alarm asks the operator to adopt them.
     if (file !== undefined) await succeed(sources, [file.clusterId]);
   }
 

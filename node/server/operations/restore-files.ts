@@ -1,7 +1,8 @@
 /**
- * The file for a restore on one controller. It arrives in pieces from an operator, from this controller's backup folder, or
- * from another member. There is one file at a time: a new one replaces the last, unless an operation is restoring that. A
- * file in state `ready` was read whole and verified by this process.
+ * Manages the snapshot file for a restore on one controller. The file arrives in chunks from an operator, from this
+ * controller's backup folder or from another member. There is only one file at a time. A new file replaces the previous
+ * one, unless an operation is restoring the previous one. A file in the state `ready` has been fully read and verified
+ * by this process.
  */
 import { lstatSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,11 +26,14 @@ interface Held {
   /** Set in state `ready`. */
   manifest: SnapshotManifest | undefined;
   problem: QuorateError | undefined;
-  /** Whether another member or the backup folder provides the bytes, and not an operator. */
+  /**
+   * Whether this controller fetches the file itself, from another member or the backup folder. If not, an operator
+   * uploads it.
+   */
   comesByItself: boolean;
 }
 
-/** The changes of a restore are counted again after this time, because the model goes on changing. */
+/** How long the computed differences of a restore are cached. They go stale because the model keeps changing. */
 const differencesKeptMs = 10_000;
 const askTimeoutMs = 2_000;
 
@@ -44,7 +48,10 @@ export class RestoreFiles {
     this.#context = context;
   }
 
-  /** Takes one piece from an operator, or reports the progress. @throws QuorateError why the file cannot be restored */
+  /**
+   * Accepts one chunk from an operator, if the request has one, and returns the progress.
+   * @throws QuorateError with the reason why the file cannot be restored
+   */
   stage({ chunk, ...meta }: ApiParsedParams<'restore.stage'>, nodeId: string): ApiResult<'restore.stage'> {
     const held = chunk === undefined ? this.#find(meta) : this.#begin(meta);
     if (chunk !== undefined && held !== undefined) this.#write(held, chunk.offset, Buffer.from(chunk.data, 'base64'));
@@ -70,10 +77,10 @@ export class RestoreFiles {
     if (holder !== null) this.ask({ ...meta, fetchFrom: holder });
   }
 
-  /** Takes a file from the backup folder, after verifying it there. */
+  /** Verifies a file in the backup folder, and starts copying it for a restore. */
   async take({ name }: ApiParsedParams<'restore.take'>): Promise<ApiResult<'restore.take'>> {
     const path = join(this.#context.backupDirectory, name);
-    // A name has no slash, so only a link could lead out of the folder.
+    // Reject symbolic links. The name contains no slash, so only a link could lead out of the folder.
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true)
       throw new QuorateError('not-found', `there is no file ${name} in the folder for backups`, {
         remedy: 'List the snapshots: `quorate snapshot list`.',
@@ -84,7 +91,10 @@ export class RestoreFiles {
     return { sha256: file.sha256, sizeBytes: file.sizeBytes, state: held.state };
   }
 
-  /** Answers a request of another member or of the workflow. */
+  /**
+   * Returns the state of the file to another member or to the workflow. If `fetchFrom` is set, also starts fetching a
+   * missing file from that member.
+   */
   ask({ fetchFrom, ...meta }: RestoreAsk): RestoreAnswer {
     const { storage, dataDirectory } = this.#context;
     let held = this.#find(meta);
@@ -124,7 +134,8 @@ export class RestoreFiles {
     if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'the file is not here');
     const { storage, clock } = this.#context;
     const kept = this.#differences;
-    // For a large model, counting takes longer than a client waits before it repeats the request.
+    // Reuse a count that is in progress. For a large model, counting takes longer than a client waits before it
+    // retries.
     const isFresh = kept?.countedAt === null || clock.monotonicMs() - (kept?.countedAt ?? 0) < differencesKeptMs;
     if (kept?.held === held && isFresh) return kept.counted;
     const counted = storage.compareRestore();
@@ -143,7 +154,9 @@ export class RestoreFiles {
 
   // -------------------------------------------------------------------------------------------------------------- helpers
 
-  /** The state of the file here; a file left on disk by an earlier process is verified again. */
+  /**
+   * Returns the state of the file on this controller. A file that an earlier process left on disk is verified again.
+   */
   #find(meta: StagingMeta): Held | undefined {
     const held = this.#heldOf(meta);
     if (held !== undefined) return held;
@@ -153,7 +166,7 @@ export class RestoreFiles {
   #heldOf({ sha256 }: StagingMeta): Held | undefined {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) return undefined;
-    // Storage deletes the file after the restore, or if the disk has changed it.
+    // The storage deletes the file after the restore, or if it was corrupted on disk.
     const isGone = held.state === 'ready' && this.#context.storage.stagedRestore() === null;
     return isGone ? undefined : held;
   }

@@ -23,12 +23,12 @@ export interface OperationParts {
 /** Everything that the actions of a workflow can use. */
 export type WorkflowSources = Context & OperationParts;
 
-/** Functions of the server, because only the controller itself can change its mode. */
+/** Functions that the server provides for a migration, because only the controller itself can change its mode. */
 export interface ModeActions {
   /** Resolves when the controller serves in the new mode; see `Actions.changeMode`. */
   readonly change: (change: ModeChange) => Promise<void>;
-  /** Subjects that a member uses and that NATS denies here, found by trying them. */
+  /** Tries the subjects that a member needs, and returns those that NATS denies to this controller. */
   readonly deniedSubjects: () => Promise<readonly string[]>;
-  /** How long the service for routers has listened, in milliseconds. */
+  /** How long the router service has been listening, in milliseconds. */
   readonly routersHeardForMs: () => number;
 }
