@@ -1,4 +1,4 @@
-/** Decides whether a router gets a JWT for the key that it sent, and what the model records of it. Pure. */
+/** Decides whether a router gets a JWT for the key that it sent, and how the key is recorded in the model. Pure. */
 
 import { QuorateError } from '../../../messaging/errors.js';
 import {
@@ -16,16 +16,16 @@ import { shellOperands } from '../../../messaging/text/shell-word.js';
 export interface KeyRequest {
   readonly router: string;
   readonly publicKey: string;
-  /** The key that authorises the request: a token's, or the router's present one. */
+  /** The key that authorises the request: either the key of an enrolment token or the router's current key. */
   readonly by: string;
 }
 
-/** Each replaced key must be remembered until it is revoked, so a router cannot create keys without limit. */
+/** Maximum number of replaced keys per router. It is limited because each must be remembered until it is revoked. */
 export const replacedKeysMax = 8;
 
 /**
- * The change that must be committed before the JWT is sent; null if the request is a repetition. A token counts only while the
- * entity names it, so one that was used, replaced or withdrawn needs no list.
+ * Returns the change that must be committed before the JWT is sent, or null if the request is a retry. A token is valid
+ * only while the router's entity refers to it, so there is no need for a list of used, replaced or withdrawn tokens.
  * @throws QuorateError `enrolment-refused`
  */
 export function decideKey(

@@ -1,7 +1,7 @@
 /**
- * In NATS's operator mode, the leader signs the keys of routers: the first for a token, and each later one for the key before it.
- * The model records a key before its JWT is sent, so that a token works once and a revocation finds every key. The signing key
- * can create only routers, and cannot revoke.
+ * In NATS's operator mode, the leader signs the keys of routers. A router's first key is authorised by a token, and
+ * each later key by the previous one. A key is recorded in the model before its JWT is sent, so that a token works only
+ * once and a revocation finds every key. The signing key can create only routers, and cannot revoke keys.
  */
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
@@ -19,19 +19,22 @@ import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
 import { decideKey } from './decide.js';
 
-/** The handlers of the API that are used. Reading waits until everything that was committed is applied. */
+/** The API handlers that enrolment uses. `model.get` waits until all committed entries are applied. */
 interface ModelAccess {
   'model.get'(params: ApiParsedParams<'model.get'>, context: RequestContext): unknown;
   'model.update'(params: ApiParsedParams<'model.update'>, context: RequestContext): unknown;
 }
 
-/** Requests that may wait for their turn; further routers are told to try again. */
+/** Maximum number of queued requests. Further requests are refused as `overloaded`, and the routers retry. */
 const waitingMax = 100;
 const requestBytesMax = 1_024;
-/** Each request reads two files and makes three signatures, on the thread that also sends heartbeats. */
+/**
+ * The rate limit is low because each request reads two files and performs three signature operations, on the thread
+ * that also sends heartbeats.
+ */
 const routerLimits = { perSecondMax: 2, sendersMax: 10_000 };
 
-/** Listens until the connection is closed. Does nothing without a signing key. */
+/** Answers enrolment requests until the connection is closed. Does nothing without a signing key. */
 export function answerEnrolments(context: Context, model: ModelAccess): void {
   const { config, connection, subjects, state, clock } = context;
   if (config.routerSigningKeyFile === undefined) return;
@@ -41,7 +44,7 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
   let last = Promise.resolve();
 
   async function take(message: Msg, router: string): Promise<void> {
-    // Let other work in between two requests.
+    // Yield to the event loop between requests.
     await new Promise<void>((resolve) => clock.after(0, resolve));
     try {
       const jwt = await issue(context, model, signingKeyFile, router, message);
@@ -58,7 +61,7 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
       if (error !== null || !state.isLeading) return;
       const router = subjectToken(message.subject, 1);
       if (!isIdentifier(router) || !isOwnInbox(subjects, message.reply, ['enrolment', 'router'], router)) return;
-      // A router repeats a request that gets no answer.
+      // Drop a request that exceeds the rate limit. The router retries if it gets no answer.
       if (limits.take(router) > 0) return;
       if (message.data.length > requestBytesMax) return refuse(message, new QuorateError('too-large'));
       if (waiting >= waitingMax) return refuse(message, new QuorateError('overloaded'));
@@ -79,12 +82,12 @@ async function issue(
   if (proof === undefined || !isPublicUserKey(publicKey))
     throw new QuorateError('invalid-request', 'the enrolment needs a public user NKey and a proof');
   const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };
-  // Only its wait is needed: the handler returns a function that reads.
+  // Call the handler only for its read barrier. The function that it returns, which would do the read, is not used.
   await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
   const entity = storage.model.get('router', router) ?? null;
   const patch = decideKey({ router, publicKey, by: proof.by }, entity, clock.now());
-  // Public keys can be read in the model. Without the second signature, a router could claim the key of another identity, which
-  // would then be revoked with it.
+  // Require a signature by the new key too. Public keys are readable in the model, so a router could otherwise claim
+  // the key of another identity, which would then be revoked along with the router.
   const text = provenText(cluster, router, publicKey);
   if (!isSignedBy(proof.by, text, proof.signature) || !isSignedBy(publicKey, text, proof.possession))
     throw new QuorateError('enrolment-refused', 'the signatures of the enrolment are not valid');

@@ -1,6 +1,7 @@
 /**
- * Lets `quorate auth rotate` move this controller to a new key before the old one ends. In operator mode the controller creates
- * that key itself, so no seed travels. It gives up its file only for creds that NATS has accepted.
+ * Lets `quorate auth rotate` switch this controller to a new key before the old one is revoked. In operator mode, the
+ * controller creates the new key itself, so no seed is sent over the network. It replaces its creds file only after
+ * NATS has accepted the new creds.
  */
 
 import { accessSync, constants, realpathSync, renameSync, rmSync } from 'node:fs';
@@ -38,7 +39,10 @@ export class OwnKey {
     };
   }
 
-  /** Returns the same key until it is used, so that a repeated request changes nothing. @throws QuorateError `not-writable` */
+  /**
+   * Creates a key pair. Returns the same key until it is used, so that a retry changes nothing.
+   * @throws QuorateError `not-writable`
+   */
   create(): ApiResult<'key.create'> {
     this.#fileToReplace();
     this.#next ??= createKeyPair();
@@ -60,7 +64,7 @@ export class OwnKey {
       throw new QuorateError('not-found', `${nodeId} does not have the key ${publicKey}`, {
         remedy: `Copy the new file to its host, or begin again: \`quorate auth rotate controller ${shellOperands(nodeId)}\`.`,
       });
-    // Renewing a connection loses the messages under way on it.
+    // Hand over leadership first, because a reconnect loses the messages in flight.
     if (state.isLeading) await this.#replica.handOver();
     for (const connection of [connections.bulk, connections.control, connections.service])
       await this.#reconnect(connection);
@@ -71,7 +75,8 @@ export class OwnKey {
   async #store(jwt: string, { seed }: KeyPair): Promise<void> {
     const file = this.#fileToReplace();
     const [given, held] = [userClaimsOf(jwt), userClaimsOf(readCreds(file))];
-    // NATS would accept the JWT of another name or role too, and this controller would be cut off with it.
+    // Check the name and the issuer. NATS would also accept a JWT for another name or role, whose permissions would cut
+    // this controller off.
     if (given === null || given.name !== held?.name || given.iss !== held.iss)
       throw new QuorateError('invalid-request', `the JWT is not that of the controller ${this.#context.nodeId}`);
     const beside = `${file}.next`;
@@ -91,7 +96,7 @@ export class OwnKey {
     await (await openConnection({ ...config.nats, ...other, name, inOrder: true })).close();
   }
 
-  /** Credentials are read again at each attempt to connect. */
+  /** Reconnects and waits for the new connection. The credentials are read again at each connection attempt. */
   async #reconnect(connection: NatsConnection): Promise<void> {
     const { clock, nodeId } = this.#context;
     await connection.flush().catch(() => undefined);

@@ -1,4 +1,7 @@
-/** Tests a revocation on the NATS servers for an operator who reaches only some of them, as through a tunnel. */
+/**
+ * Tests a revocation against the NATS servers on behalf of an operator who can reach only some of them, for example
+ * through a tunnel.
+ */
 import { QuorateError } from '../../../messaging/errors.js';
 import { type TrialKeys, tryRevocation } from '../../../messaging/nats/revocation-trial.js';
 import { addressOf } from '../../../messaging/nats/server-order.js';
@@ -15,7 +18,10 @@ export class ServerTrials {
     this.#context = context;
   }
 
-  /** Connects only to the servers that this controller uses itself. @throws QuorateError `overloaded` during another test. */
+  /**
+   * Runs the test, but only against the servers that this controller uses itself.
+   * @throws QuorateError `overloaded` while another test is running
+   */
   async run(keys: TrialKeys): Promise<ApiResult<'key.try'>> {
     if (this.#isBusy) throw new QuorateError('overloaded', 'another test of the NATS servers is running');
     const { config, connections, cluster, nodeId } = this.#context;

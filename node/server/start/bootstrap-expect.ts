@@ -1,17 +1,20 @@
 /**
- * Begins exactly one cluster from several controllers that were started with the same command (`--bootstrap-expect N`). Once
- * N blank controllers hear each other and no cluster, the one with the lowest id asks the others for a promise. When it has
- * all promises, it writes the plan of the cluster. Every founder then begins with the same plan, in which all N are voters.
+ * Founds exactly one cluster from several controllers that were started with the same command (`--bootstrap-expect N`).
+ * Once N blank controllers see each other and no existing cluster, the one with the lowest id asks the others for a
+ * promise. When it has all promises, it writes the plan of the cluster. Every founder then starts from the same plan,
+ * which lists all N as voters.
  *
- * Promises keep the attempts apart, and the quorum makes a second cluster impossible: a founder that is cut off with the
- * plan can elect nobody alone, a directory holds at most one plan, and N directories have only one majority.
+ * Promises keep concurrent attempts apart, and the quorum makes a second cluster impossible: a founder that is cut off
+ * with the plan cannot elect a leader alone, a directory holds at most one plan, and N directories can form only one
+ * majority.
  *
- * A founder takes the plan only if its directory holds the promise for it. A directory without that promise may have replaced
- * one that has voted, so it must be called back by a leader like any member that lost its data. Nobody promises after a sign
- * of an earlier cluster: see `earlier-cluster.ts`.
+ * A founder accepts the plan only if the promise for that plan is stored in its directory. A directory without the
+ * promise may have replaced one that has already voted, so a leader must call it back like any other member that lost
+ * its data. A controller that has seen evidence of an earlier cluster gives no promise: see `earlier-cluster.ts`.
  *
- * `--bootstrap` begins with one voter, so no quorum keeps two such controllers apart, but the bootstrap lock does: see
- * `bootstrap-lock.ts`. Founders take it too, so that nobody begins alone beside them.
+ * `--bootstrap` starts a cluster with one voter, so no quorum keeps two such controllers apart. The bootstrap lock does
+ * that instead: see `bootstrap-lock.ts`. Founders take the lock too, so that no controller starts a cluster alone at
+ * the same time.
  */
 import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
@@ -36,17 +39,17 @@ export interface BootstrapperParts {
   readonly board: Pick<StatusBoard, 'all'>;
   readonly report: { status(): NodeStatus };
   readonly replica: { readonly member: Pick<Member, 'campaign'> | undefined };
-  /** Writes the plan and starts as a member of it. */
+  /** Writes the plan to storage, and starts this controller as a member of the new cluster. */
   readonly adopt: (plan: ClusterPlan) => Promise<void>;
 }
 
 const lookEveryMs = 250;
-/** A controller that was silent for longer may be gone. */
+/** Statuses older than this are ignored, because their controller may be gone. */
 const freshMs = 3_000;
-/** The first of the founders listens this long for an existing cluster. */
+/** How long the founder with the lowest id listens for an existing cluster. */
 const listenMs = 500;
 const askTimeoutMs = 2_000;
-/** Lifetime of a promise: a founder that needs longer has failed. */
+/** Lifetime of a promise. A founder that needs longer is assumed to have failed. */
 const promiseMs = 10_000;
 
 export class Bootstrapper {
@@ -56,7 +59,7 @@ export class Bootstrapper {
   #working = false;
   #promised: { readonly by: string; readonly clusterId: string; readonly atMs: number } | undefined;
   #lastReason = '';
-  /** Whether this controller begins a cluster with itself as the only voter, or tries to. */
+  /** Whether this controller is starting a cluster with itself as the only voter, or trying to. */
   #beginsAlone = false;
 
   constructor(context: Context, parts: BootstrapperParts) {
@@ -77,9 +80,12 @@ export class Bootstrapper {
     this.#parts.earlier.stop();
   }
 
-  // --------------------------------------------------------------------------------------------------- what others ask
+  // ---------------------------------------------------------------- requests from other controllers and from operators
 
-  /** @throws QuorateError `cluster-exists` if a cluster exists or another one is being begun. */
+  /**
+   * Promises the founder `by` to take part in its cluster, and stores the promise.
+   * @throws QuorateError `cluster-exists` if a cluster exists or another one is being founded
+   */
   promise(by: string, { clusterId }: z.infer<typeof promiseAskSchema>): void {
     const { nodeId, clock, storage } = this.#context;
     const { report, earlier } = this.#parts;
@@ -98,7 +104,10 @@ export class Bootstrapper {
     this.#promised = { by, clusterId, atMs: now };
   }
 
-  /** An operator wants a new cluster in spite of the signs of an earlier one. @throws QuorateError `cluster-exists` */
+  /**
+   * Allows a new cluster despite the evidence of an earlier one, at an operator's request.
+   * @throws QuorateError `cluster-exists`
+   */
   overruleSigns(): void {
     const { report, earlier } = this.#parts;
     const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
@@ -109,7 +118,7 @@ export class Bootstrapper {
     earlier.overrule();
   }
 
-  /** The others have promised too: the cluster begins. @throws QuorateError `cluster-exists` */
+  /** Adopts the plan that the founder `by` sends once it has all promises. @throws QuorateError `cluster-exists` */
   async begin(by: string, plan: ClusterPlan): Promise<void> {
     const { nodeId, storage } = this.#context;
     const { report, adopt } = this.#parts;
@@ -125,9 +134,9 @@ export class Bootstrapper {
     }
   }
 
-  // ---------------------------------------------------------------------------------------------------- one voter alone
+  // ------------------------------------------------------------------------------------- a cluster with a single voter
 
-  /** Whether this controller may begin a cluster of one voter. @throws QuorateError `cluster-exists` */
+  /** Resolves if this controller may start a cluster as its only voter. @throws QuorateError `cluster-exists` */
   async agreeToBeginAlone(listen: () => Promise<void>): Promise<void> {
     const { nodeId } = this.#context;
     const { bootstrapLock } = this.#parts;
@@ -135,7 +144,8 @@ export class Bootstrapper {
     bootstrapLock.take();
     try {
       await listen();
-      // The members of a cluster without a leader may have started while this controller listened.
+      // Check the statuses again, because members of a leaderless cluster may have started while this controller
+      // listened.
       const there = this.#fresh().find(({ clusterId }) => clusterId !== null);
       if (there !== undefined)
         throw new QuorateError(
@@ -153,7 +163,7 @@ export class Bootstrapper {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------------ founders
+  // ---------------------------------------------------------------------------------------------------------- founders
 
   async #look(): Promise<void> {
     if (this.#working) return;
@@ -179,7 +189,8 @@ export class Bootstrapper {
     earlier.report();
     if (earlier.sign !== undefined || !earlier.hasSearched || this.#hasPromised(clock.monotonicMs())) return;
     if (!isFirst(foundersAmong([own, ...this.#fresh()], expected), nodeId)) return;
-    // Ask now, because earlier statuses may be old, and an existing cluster may not have been heard yet.
+    // Collect fresh statuses, because the known ones may be stale, and those of an existing cluster may not have
+    // arrived yet.
     const heard = new Map(
       [...this.#fresh(), ...(await client.collectStatus(listenMs))].map((status) => [status.node, status]),
     );
@@ -208,7 +219,7 @@ export class Bootstrapper {
     this.#parts.replica.member?.campaign();
   }
 
-  /** Tells the plan to founders that missed the beginning, until there is a leader, which calls them back instead. */
+  /** Resends the plan to founders that missed it. This stops once there is a leader, which calls them back instead. */
   async #complete(): Promise<void> {
     this.#parts.earlier.stop();
     const plan = unusedPlan(this.#context.storage);
@@ -248,7 +259,7 @@ export class Bootstrapper {
 }
 
 /**
- * The controllers that are to begin a cluster together, in the order of their ids; none if founders are missing, or if
+ * Returns the controllers that should found a cluster together, ordered by id. Returns none if there are too few, or if
  * any controller knows of a cluster.
  */
 export function foundersAmong(heard: readonly NodeStatus[], expected: number): readonly NodeStatus[] {

@@ -1,10 +1,12 @@
 /**
- * Keeps two controllers from beginning a cluster of one name at the same time. A controller that wants to begin one first takes
- * the bootstrap lock: it subscribes to a request for the leader. Then it sends that request itself, on a connection that does
- * not hear its own messages, and begins only when the NATS server says that nobody else is subscribed.
+ * Prevents two controllers from starting clusters with the same name at the same time. A controller that wants to start
+ * one first takes the bootstrap lock, by subscribing to a request subject of the leader. It then sends that request
+ * itself, on a connection that does not receive its own messages. It proceeds only when the NATS server reports that
+ * there are no responders.
  *
- * Of two controllers, the one that subscribed later finds the other one, because each asks after it has subscribed. So nothing
- * depends on how fast anybody answers: a controller that hangs is silent, but not absent.
+ * Each controller sends the request after it has subscribed, so of two controllers, the one that subscribed later
+ * always finds the other. The lock therefore does not depend on timing: a controller that hangs does not answer, but
+ * NATS still counts it as a responder.
  */
 import { createApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -20,14 +22,14 @@ export interface BootstrapLockParts {
 
 const askTimeoutMs = 2_500;
 const askAgainMs = 50;
-/** Patience with others that do not answer, or have yet to give way. */
+/** How long to wait for another lock holder that does not answer, or that has yet to give way. */
 const patienceMs = 30_000;
 const answerBytesMax = 1024 * 1024;
 
 export class BootstrapLock {
   readonly #context: Context;
   readonly #parts: BootstrapLockParts;
-  /** This connection does not hear its own messages. */
+  /** This connection does not receive its own messages. */
   readonly #connection: NatsConnection;
   #subscription: Subscription | undefined;
 
@@ -55,7 +57,7 @@ export class BootstrapLock {
   }
 
   /**
-   * Waits until nobody else holds the lock. Of two that want to begin, the one with the lower id does.
+   * Waits until no other controller holds the lock. If two controllers compete, the one with the lower id wins.
    * @throws QuorateError `cluster-exists`, `id-in-use`
    */
   async hold(): Promise<void> {
@@ -80,7 +82,10 @@ export class BootstrapLock {
     }
   }
 
-  /** Once a leader is subscribed on this connection, it is found instead. */
+  /**
+   * Releases the lock after flushing the connection `leader`. From then on, the leader's own subscription takes the
+   * place of the lock.
+   */
   async passTo(leader: NatsConnection): Promise<void> {
     if (this.#subscription === undefined) return;
     await leader.flush().catch(() => undefined);

@@ -1,4 +1,6 @@
-/** A controller that may join a cluster: the facts that a leader asks for first, and the invitation to join. */
+/**
+ * The candidate's side of a join: it answers the leader's probe with facts about itself, and accepts the invitation.
+ */
 import { closeSync, fdatasyncSync, openSync, statfsSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -62,7 +64,10 @@ export class Candidate {
     };
   }
 
-  /** Begins to join: the leader sends the model and the log. @throws QuorateError when this controller is not blank. */
+  /**
+   * Starts to join the cluster, whose leader then sends the model and the log.
+   * @throws QuorateError if this controller is not blank
+   */
   prepare(invitation: Invitation, from: string): void {
     const { clusterId, generation } = invitation;
     const { state, log, signals } = this.#context;
@@ -76,7 +81,10 @@ export class Candidate {
     signals.emit('statusChanged');
   }
 
-  /** A member that lost its data joins again, and gives no vote before it holds what it may have promised. */
+  /**
+   * Rejoins as a member that has lost its data. The member does not vote until it has all entries that it may have
+   * acknowledged before.
+   */
   comeBack(invitation: Invitation, from: string): void {
     this.#refuseUnlessBlank();
     // The controller is already joining this cluster, or was already called back.
@@ -85,12 +93,15 @@ export class Candidate {
     this.prepare(invitation, from);
   }
 
-  /** Takes back the invitation. */
+  /** Cancels the invitation from this cluster. */
   release(clusterId: string): void {
     if (this.#context.state.preparedFor === clusterId) this.#release();
   }
 
-  /** An invitation for an earlier generation comes from a deposed leader, and must not replace the present one. */
+  /**
+   * Whether this controller is already joining the cluster, with this generation or a later one. An invitation for an
+   * earlier generation comes from a deposed leader, and must not replace the current one.
+   */
   #isJoining({ clusterId, generation = 0 }: Invitation): boolean {
     const { preparedFor, preparedGeneration = 0 } = this.#context.state;
     return preparedFor === clusterId && preparedGeneration >= generation && this.#parts.replica.member !== undefined;

@@ -1,4 +1,4 @@
-/** The plan of a new cluster, which each founder writes to its storage and which is the same on all of them. */
+/** The plan of a new cluster. Every founder writes the same plan to its storage. */
 import * as z from 'zod';
 import { timelineSchema } from '../../../messaging/position.js';
 import { memberSchema } from '../../../messaging/schemas/status.js';
@@ -12,7 +12,10 @@ export const clusterPlanSchema = z.object({
 });
 export type ClusterPlan = z.infer<typeof clusterPlanSchema>;
 
-/** The plan that began this directory's cluster, as long as nothing was added since. */
+/**
+ * Reconstructs the plan from which this directory's cluster was founded. Returns undefined once an entry has been
+ * added.
+ */
 export function unusedPlan({ model, raft }: Storage): ClusterPlan | undefined {
   const meta = model.meta();
   if (meta === undefined || !isUnused(meta, raft.lastIndex())) return undefined;
@@ -20,7 +23,7 @@ export function unusedPlan({ model, raft }: Storage): ClusterPlan | undefined {
   return { clusterId, timeline: position.timeline, members: model.records('member').map(({ value }) => value) };
 }
 
-/** Whether nothing was added to a history since it began. */
+/** Whether no entry has been added since the cluster was founded or its timeline began. */
 export function isUnused({ position, journalStart }: ModelMeta, lastIndex: number): boolean {
   return position.index === journalStart && lastIndex <= position.index;
 }

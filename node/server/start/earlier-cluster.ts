@@ -1,7 +1,8 @@
 /**
- * Watches a blank controller for signs that a cluster of its name has existed: a member is heard, a router holds its model,
- * or its backups are in the backup directory. Silence does not show that such a cluster is gone, because its volumes may only
- * be missing. So the first sign is stored, and this controller begins no cluster by itself until an operator overrules it.
+ * On a blank controller, watches for signs that a cluster with its name has existed: a status from a member, a router
+ * that has its model, or its backups in the backup directory. Silence does not prove that such a cluster is gone,
+ * because its volumes may merely not be mounted. The first sign is therefore persisted, and this controller founds no
+ * cluster automatically until an operator overrules it.
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
@@ -18,9 +19,12 @@ export interface EarlierClusterParts {
 
 /** The fields that hellos and heartbeats share. */
 const heldSchema = z.object({ position: positionSchema.nullish(), endpoints: positionSchema.nullish() });
-/** Routers vary their interval by a tenth. */
+/** Number of heartbeat intervals to listen for routers. The margin allows for the 10% jitter that routers add. */
 const heartbeatsToListen = 1.2;
-/** A member that is silent for this long is no longer expected to join this controller. */
+/**
+ * If no member has published a status for this long, the earlier cluster is no longer expected to invite this
+ * controller.
+ */
 const silentAfterMs = 3_000;
 const alarm = 'earlier-cluster';
 
@@ -43,7 +47,7 @@ export class EarlierCluster {
     return this.#context.storage.raft.notes().earlierCluster;
   }
 
-  /** Whether every connected router has had time to speak, and the backup directory was read. */
+  /** Whether every connected router has had time to send a message, and the backup directory has been read. */
   get hasSearched(): boolean {
     const { clock, routerHeartbeatMs } = this.#context;
     const hasListened = clock.monotonicMs() - this.#listeningSinceMs >= routerHeartbeatMs * heartbeatsToListen;
@@ -77,14 +81,17 @@ export class EarlierCluster {
     this.#context.alarms.clear(alarm);
   }
 
-  /** An operator wants a new cluster. Routers and backups no longer count, but a member that is heard still does. */
+  /**
+   * Discards the sign at an operator's request. Routers and backups are ignored from now on, but a status from a member
+   * still counts.
+   */
   overrule(): void {
     this.#isOverruled = true;
     this.#context.storage.raft.note({ earlierCluster: undefined });
     this.#context.alarms.clear(alarm);
   }
 
-  /** Shows the sign while it keeps a cluster from beginning. */
+  /** Raises an alarm with the sign while it prevents a new cluster from being founded. */
   report(): void {
     const { alarms, clock, cluster, nodeId } = this.#context;
     if (this.sign === undefined || clock.monotonicMs() - this.#memberHeardAtMs < silentAfterMs)
@@ -107,7 +114,7 @@ export class EarlierCluster {
 
   async #readBackups(): Promise<void> {
     const { cluster } = this.#context;
-    // A directory that cannot be read has an alarm of its own.
+    // Ignore errors. The backup schedule logs a warning if the directory cannot be read.
     const found = (await this.#listBackups().catch(() => [])).find(({ manifest }) => manifest?.clusterName === cluster);
     if (found !== undefined && this.#stopListening.length > 0) this.#found(`${found.path} is a backup of it`);
     this.#hasReadBackups = true;

@@ -1,7 +1,7 @@
 /**
- * Begins a new cluster from a snapshot file, after the loss of a whole site. A blank controller begins with itself as the
- * only voter, under a new cluster id and a timeline with a higher epoch than the file's; the others join. The file's members
- * and operations belonged to the lost cluster and are left out.
+ * Starts a new cluster from a snapshot file, after the loss of a whole site. A blank controller starts as the only
+ * voter, with a new cluster id and a timeline whose epoch is higher than the file's. Other controllers join it later.
+ * The members and operations in the file belonged to the lost cluster, and are not restored.
  */
 import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
@@ -43,7 +43,9 @@ export function refuseUnusable(path: string, countByKind: Readonly<Record<string
   }
 }
 
-/** `by`: the user who requested the restore, for the record of the cluster's beginning. */
+/**
+ * Builds the initial state of the new cluster. `by` is the user who requested the restore, for the operation record.
+ */
 export function stateFromFile(
   file: SnapshotFile,
   clusterName: string,

@@ -1,6 +1,6 @@
 /**
- * Begins a history on a controller without one: as a new cluster, as a cluster from a snapshot file, or standalone. Each way
- * first listens for an existing cluster of this name, because there must never be a second one beside it.
+ * Initialises a blank controller as a new cluster, as a cluster from a snapshot file, or as a standalone controller. In
+ * each case, it first listens for an existing cluster with this name, because there must never be two.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -18,15 +18,18 @@ import type { Bootstrapper } from './bootstrap-expect.js';
 import { type ClusterPlan, isUnused } from './cluster-plan.js';
 import { inspectForRestore, stateFromFile } from './initialize-from-snapshot.js';
 
-/** Asks other controllers that want to begin a cluster. */
+/** Coordinates with other controllers that want to start a cluster. */
 type Founders = Pick<Bootstrapper, 'agreeToBeginAlone'>;
 
-/** How long a controller that wants to begin a cluster listens for one that is there already. */
+/** How long a controller listens for an existing cluster before it starts a new one. */
 const listenMs = 500;
 
 /**
- * False where the cluster is there and counts this controller among its members: its directory was lost, and a service that always
- * passes `--bootstrap` must bring it back all the same. It starts blank, and the leader fills it up.
+ * Starts a new cluster with this controller as the only voter, and returns true.
+ *
+ * Returns false if the cluster already exists and lists this controller as a member. The controller has then lost its
+ * directory, and must be able to come back even if its service definition always passes `--bootstrap`. It starts blank,
+ * and the leader sends it the data.
  * @throws QuorateError `cluster-exists`
  */
 export async function bootstrap(context: Context, bootstrapper: Founders): Promise<boolean> {
@@ -42,20 +45,24 @@ export async function bootstrap(context: Context, bootstrapper: Founders): Promi
   return true;
 }
 
-/** The first contents of a founder's storage, the same on all founders. */
+/** Writes the initial contents of a founder's storage, which are the same on all founders. */
 export async function beginCluster({ config, storage }: Context, plan: ClusterPlan): Promise<void> {
   const { clusterId, timeline, members } = plan;
   await storage.initialise({
     identity: { clusterName: config.cluster, clusterId, nodeId: config.nodeId },
     timeline,
-    // The log begins after index 1, so that every joining member takes a snapshot with the data that no entry holds.
+    // The log starts after index 1. Every joining member therefore needs a snapshot, which has the data that is in no
+    // entry.
     snapshot: { index: 1, term: 1, configuration: initialConfiguration(members.map(({ id }) => id)) },
     hardState: { term: 1, vote: '', commit: 1 },
     members,
   });
 }
 
-/** @throws QuorateError `cluster-exists`, and whatever is wrong with the file */
+/**
+ * Starts a new cluster from the file given by `--restore-from`.
+ * @throws QuorateError `cluster-exists`, or the error found in the file
+ */
 export async function beginOnSnapshot(context: Context, bootstrapper: Founders): Promise<void> {
   const { config, storage, log, clock } = context;
   // Check the file first, so that its faults are reported even if another cluster exists.
@@ -85,10 +92,12 @@ export async function beginStandalone(context: Context, bootstrapper: Founders):
 }
 
 /**
- * Refuses to start if another cluster of this name is running and this controller's history may be the wrong one: it
- * has no other voters, or nothing was added to it since it began. Otherwise two leaders would answer the same requests.
- * A used history that other voters share does start, so that a stray controller cannot keep a cluster down. A single
- * voter with an unused history gives way even to a cluster without a quorum.
+ * Refuses to start if another cluster with this name is running and this controller may be the one that is wrong,
+ * because two leaders would then answer the same requests. The check applies if this controller has no other voters, or
+ * if no entry has been added since its cluster was founded.
+ *
+ * A member of a cluster that has entries and other voters always starts, so that a stray controller cannot keep a
+ * cluster down. A single voter without entries gives way even to a cluster that has no quorum.
  * @throws QuorateError `cluster-exists`
  */
 export async function listenIfAlone(context: Context): Promise<void> {
@@ -110,9 +119,11 @@ export async function listenIfAlone(context: Context): Promise<void> {
 }
 
 /**
- * Refuses to start if another process uses this id. All others would take the two processes for one, and two clusters of one
- * voter each for one cluster. Called before this controller answers requests; if no controller answers, NATS reports that at
- * once. A machine that was cloned may also bring the key of the other controller: then the question itself is refused.
+ * Refuses to start if another process uses this id. Other controllers would treat the two processes as one, and would
+ * mistake two single-voter clusters for one cluster.
+ *
+ * Call this before this controller answers requests, so that NATS reports immediately if there is no responder. A
+ * cloned machine may also have the key of the original controller, in which case NATS refuses the request itself.
  * @throws QuorateError `id-in-use`, `nats-refused`
  */
 export async function refuseToBeTwin({ config, client, storage }: Context): Promise<void> {
@@ -129,13 +140,13 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
   if (twin === undefined || twin.state === 'stopping') return;
   const { clusterId = null, generation } = storage.raft.identity() ?? {};
   const own = { clusterId, generation, state: storage.raft.removedMark() === null ? 'member' : 'removed' } as const;
-  // The other process ends when it hears this one.
+  // The other process runs on the old directory of this id, and exits when it receives this controller's status.
   if (isOfEarlierDirectory(twin, own)) return;
   if (isOfEarlierDirectory(own, twin)) throw idTakenOver(config);
   throw new QuorateError(
     'id-in-use',
     `another controller named ${cluster}/${nodeId} has been running since ${new Date(twin.startedAt).toISOString()}`,
-    // With another id, a copy of its directory would be refused as well.
+    // A directory with data needs its own remedy, because a copied directory would be refused under another id too.
     isBlank
       ? {}
       : {
@@ -165,7 +176,8 @@ async function agreeToBegin(context: Context, bootstrapper: Founders, setting: s
   const remedy = `Start it without ${setting}, then join it: quorate members join ${shellOperands(context.config.nodeId)}`;
   try {
     await bootstrapper.agreeToBeginAlone(async () => {
-      // Listen for the whole time: NATS reports at once that no controller answers, but others that start just now speak later.
+      // Wait for the full time. NATS reports immediately if no controller answers, but controllers that are just
+      // starting answer later.
       const whole = new Promise<void>((resolve) => context.clock.after(listenMs, resolve));
       await Promise.all([listenForOthers(context, remedy), whole]);
     });

@@ -1,6 +1,7 @@
 /**
- * Returns a controller's connections to its own NATS server. While that server was away, they moved to another one, and
- * would stay there. After a rolling restart, all controllers of a cluster would then depend on the same server.
+ * Moves a controller's connections back to its own NATS server. While that server is down, the connections fail over to
+ * another one, and would otherwise stay there. After a rolling restart of NATS, all controllers of a cluster would then
+ * depend on the same server.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
@@ -12,18 +13,18 @@ export interface HomeServerOptions {
   readonly server: string;
   /** Tests a connection to that server. Rejects if it fails. */
   readonly probe: () => Promise<void>;
-  /** Transfers leadership first, because renewing a connection loses the messages under way on it. */
+  /** Transfers leadership. It is called before a reconnect, which loses the messages in flight on the connection. */
   readonly handOver: () => Promise<void>;
   readonly onReturn: (name: string) => void;
   readonly lookEveryMs?: number;
 }
 
-/** Interval between two looks. It varies, so that controllers do not all move at once. */
+/** Interval between checks. Jitter is added, so that controllers do not all reconnect at once. */
 const lookEveryMsDefault = 4_000;
-/** Successful tests in a row before the return, because a server that has just started may stop again. */
+/** Consecutive successful probes required before moving back, because a server that has just started may stop again. */
 const probesNeeded = 2;
 
-/** Ends when a connection is closed. */
+/** Keeps moving the connections back to `server`, and resolves once any of them is closed. */
 export async function returnHome(options: HomeServerOptions): Promise<void> {
   const { connections, server, lookEveryMs = lookEveryMsDefault } = options;
   const home = addressOf(server);
@@ -35,7 +36,8 @@ export async function returnHome(options: HomeServerOptions): Promise<void> {
     if (away === undefined || probes < probesNeeded) continue;
     const [name, connection] = away;
     await options.handOver();
-    // Flush first, so that sent answers still arrive. A connection that is closed or lost meanwhile need not return.
+    // Flush first, so that answers already sent are delivered. If the connection is closed or lost meanwhile, skip the
+    // move.
     await connection.flush().then(
       () => connection.reconnect().then(() => options.onReturn(name)),
       () => undefined,

@@ -1,6 +1,6 @@
 /**
- * Makes the record of a recovery: who requested it, from where and when, the questions and answers of the survivor, and its
- * actions.
+ * Builds the operation record of a recovery: who requested it, from where and when, the results of the survivor's
+ * checks, and the steps that it took.
  */
 import { ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
@@ -16,7 +16,10 @@ export interface RecoveryRecordSources {
   readonly nodeId: string;
   readonly view: RecoveryView;
   readonly leaveBehind: readonly string[];
-  /** Other controllers that gave their promise; null if nobody was asked, because only a directory was available. */
+  /**
+   * The other controllers that gave their promise. Null if none was asked, because the recovery ran offline on a data
+   * directory.
+   */
   readonly promised: readonly string[] | null;
   readonly startedAt: number;
   readonly now: number;

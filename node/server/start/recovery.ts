@@ -1,15 +1,17 @@
 /**
- * Recovery after a permanent loss of the quorum, on the survivor that the operator has chosen: this controller continues
- * alone, on a new timeline. It judges the others' statuses itself, and refuses if there is a leader or a quorum, or if a
- * reachable controller holds more. A removed controller continues only if the operator confirms that this is known.
+ * Recovery after a permanent loss of quorum. It runs on the survivor that the operator has chosen, which continues
+ * alone on a new timeline. The survivor checks the other controllers' statuses itself, and refuses if there is a leader
+ * or a quorum, or if a reachable controller has a more up-to-date log. A removed controller recovers only if the
+ * operator confirms knowing that it was removed.
  *
- * Two operators may choose two survivors at once. Each survivor therefore first asks all controllers in reach for a promise.
- * A controller that has promised to another, or wants to recover itself, refuses. Two survivors that cannot reach each other
- * begin two timelines of the same epoch, and any controller that hears both raises an alarm
- * (`node/server/watch/timelines.ts`).
+ * Two operators may choose two survivors at the same time. Each survivor therefore first asks all reachable controllers
+ * for a promise. A controller refuses if it has promised another survivor, or wants to recover itself. Two survivors
+ * that cannot reach each other begin two timelines with the same epoch, and any controller that sees both raises an
+ * alarm (`node/server/watch/timelines.ts`).
  *
- * The intention is not noted on disk: before storage commits, nothing has changed, and after that the recovery is complete.
- * If a later start acted upon such a note, it could end a quorum that has come back in the meantime.
+ * The intention to recover is not persisted. Nothing changes before the storage commits, and afterwards the recovery is
+ * complete. If a later start acted on a persisted intention, it could destroy a quorum that has come back in the
+ * meantime.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
@@ -24,15 +26,15 @@ import { recoveryRecord } from './recovery-record.js';
 
 export interface RecoveryParts {
   readonly report: { status(): NodeStatus };
-  /** Stops all parts that serve or write. */
+  /** Stops all components that serve requests or write. */
   readonly pause: () => void;
-  /** Serves again as a member, with the present contents of storage. */
+  /** Starts serving as a member again, with the current contents of the storage. */
   readonly resume: (outcome: 'recovered' | 'as-before') => void;
-  /** Makes ids of timelines; default: `randomUUID`. */
+  /** Generates timeline ids. Default: `randomUUID`. */
   readonly newId?: () => string;
 }
 
-/** A promise lasts this long: a million entities are recovered within it. */
+/** Lifetime of a promise. It is long enough to recover a model with a million entities. */
 const claimMs = 120_000;
 const claimTimeoutMs = 2_000;
 /** A controller that is about to recover alone listens this long for others. */
@@ -41,7 +43,7 @@ const listenMs = 1_000;
 export class Recovery {
   readonly #context: Context;
   readonly #parts: RecoveryParts;
-  /** The controller that may recover, as far as this one has promised. */
+  /** The survivor that this controller has promised to support (possibly itself), and when the promise expires. */
   #claim: { readonly by: string; readonly untilMs: number } | undefined;
 
   constructor(context: Context, parts: RecoveryParts) {
@@ -49,14 +51,17 @@ export class Recovery {
     this.#parts = parts;
   }
 
-  /** Another survivor asks for the promise. @throws QuorateError `quorum-present`, `recovery-running` */
+  /** Gives the promise to the survivor `by`. @throws QuorateError `quorum-present`, `recovery-running` */
   promise(by: string): void {
     const leader = this.#parts.report.status().raft?.leader ?? null;
     if (leader !== null) throw new QuorateError('quorum-present', `${leader} leads the cluster`);
     this.#take(by);
   }
 
-  /** `by`: the user who requested the recovery, for its record; the simulator leaves it out and makes no record. */
+  /**
+   * Runs the recovery. `by` is the user who requested it, for the operation record. The simulator omits `by`, and then
+   * no record is written.
+   */
   async begin(
     {
       leaveBehind,
@@ -107,7 +112,7 @@ export class Recovery {
     const held = this.#claim;
     const leftSeconds = Math.ceil(((held?.untilMs ?? 0) - clock.monotonicMs()) / 1_000);
     if (held !== undefined && held.by !== by && leftSeconds > 0) {
-      // The promise outlasts a recovery that was refused, so the operator has to know when it ends.
+      // The promise stays in effect even if that recovery was refused, so tell the operator when it expires.
       const promise = `${nodeId} has already agreed to the recovery of ${held.by}`;
       throw new QuorateError('recovery-running', `${promise}, and agrees to no other for ${leftSeconds} s`);
     }
@@ -185,7 +190,7 @@ export class Recovery {
       resume('recovered');
       return recovered;
     } catch (error) {
-      // After the commit, only the next opening can finish the recovery.
+      // After the commit, only reopening the storage at the next start can finish the recovery.
       if (committed) onFatal(error);
       else resume('as-before');
       log.error(

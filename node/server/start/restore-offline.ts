@@ -1,6 +1,6 @@
 /**
- * Begins a new cluster from a snapshot file in the directory of a stopped controller, as `--restore-from` does at a start.
- * The start-up table decides here too, so that the next start finds a directory in a known state.
+ * Creates a new cluster from a snapshot file in the directory of a stopped controller, as `--restore-from` does at
+ * start-up. It uses the start-up table too, so that the next start finds the directory in a known state.
  */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -34,7 +34,7 @@ export interface OfflineRestore {
 
 export interface RestoredDirectory {
   readonly clusterId: string;
-  /** First position of the new history. */
+  /** First position of the new timeline. */
   readonly position: Position;
 }
 
@@ -54,11 +54,11 @@ export async function checkOfflineRestore(request: OfflineRestore, client: ApiCl
   refuseUnlessBlank(inspectDirectory(request.directory), request);
   const config = { cluster: request.cluster, nodeId: request.nodeId };
   const remedy = `Join this controller to it: start it on the blank directory, then \`quorate members join ${shellOperands(request.nodeId)}\`. To replace its model with the file: \`quorate restore ${shellWord(request.file.path)} ${shellOption('cluster', request.cluster)}\`.`;
-  // No controller runs in this process, so one with the same id is a member of a running cluster too.
+  // No controller runs in this process, so a status with this id also proves that a cluster is running.
   await listenForOthers({ config, client }, remedy, () => true);
 }
 
-/** Makes the directory that of the only voter of a new cluster, or leaves it blank. */
+/** Initialises the directory for the only voter of a new cluster. On failure, the directory stays blank. */
 export async function restoreOffline(request: OfflineRestore): Promise<RestoredDirectory> {
   const { directory, cluster, nodeId, file, by } = request;
   const lock = lockDirectory(directory);
@@ -68,7 +68,7 @@ export async function restoreOffline(request: OfflineRestore): Promise<RestoredD
     const now = Date.now;
     const storage = openStorage({ directory, lock, clusterName: cluster, nodeId, softwareVersion, now });
     try {
-      // Name and addresses are only known when the controller starts; as leader, it then corrects its own record.
+      // The name and addresses are unknown until the controller starts. It then corrects its own record as the leader.
       const member = { id: nodeId, name: nodeId, version: softwareVersion, protocol: supportedVersions, addresses: [] };
       const state = stateFromFile(file, cluster, { ...member, addedAt: now() }, { ...by, now: now() });
       await storage.initialise(state);

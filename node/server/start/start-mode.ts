@@ -1,4 +1,4 @@
-/** Decides how a controller begins, from its settings and what its data directory holds. */
+/** Decides how a controller starts, from its settings and the contents of its data directory. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { decideStart, type StartAction } from '../../member/start/decide-start.js';
 import { inspectDirectory } from '../../storage/index.js';
@@ -14,8 +14,9 @@ export type StartMode =
   | 'removed';
 
 /**
- * The caller holds the lock of the directory. `ignored`: settings that have no effect on this directory.
- * @throws QuorateError where the start-up table refuses to start.
+ * Returns the start mode, and the settings that have no effect on this directory (`ignored`). The caller must hold the
+ * lock of the directory.
+ * @throws QuorateError if the start-up table refuses the start
  */
 export function decideStartMode(config: ControllerConfig): { how: StartMode; ignored: readonly string[] } {
   const outcome = decideStart(inspectDirectory(config.dataDirectory, { lockedByUs: true }), {
