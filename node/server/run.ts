@@ -43,18 +43,19 @@ export interface RunningController {
 }
 
 /**
- * Interval of checks that a connection still works. A connection that hangs must not stop the cluster for much longer than
- * an election.
+ * Interval of the checks that a connection still works. It is short because a hanging connection must not stop the
+ * cluster for much longer than an election does.
  */
 const provenEveryMs = 250;
 /**
- * The NATS server hands each event to every router before it reads on, so a round trip behind a burst of events takes seconds
- * with thousands of routers. The connection that carries events waits this long for each of them.
+ * Extra time per online router that the connection for events gets to pass a check. The NATS server delivers each event
+ * to every router before it reads the next message, so with thousands of routers, a round trip after a burst of events
+ * takes seconds.
  */
 const patiencePerRouterMs = 1;
 const drainMaxMs = 2_000;
 
-/** Everything that the steps of a start share. */
+/** The objects that the steps of a start share. */
 interface Surroundings {
   readonly config: ControllerConfig;
   readonly log: Log;
@@ -62,7 +63,9 @@ interface Surroundings {
   readonly observer: Observer;
 }
 
-/** @throws QuorateError where the start-up table refuses to start, or NATS refuses the credentials. */
+/**
+ * Starts a controller. @throws QuorateError if the start-up table refuses the start, or NATS refuses the credentials.
+ */
 export async function runController(config: ControllerConfig): Promise<RunningController> {
   const { logOutput = new LogOutput(process.stderr.fd) } = config;
   const log = createLog({
@@ -106,7 +109,8 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
     const { how, ignored } = decideStartMode(config);
     for (const setting of ignored)
       log.warn('setting-ignored', 'a setting has no effect, because the data directory is not blank', { setting });
-    // Open the HTTP server before storage and connections, so that it can report what a waiting controller waits for.
+    // Open the HTTP server before the storage and the connections, so that it can report what a starting controller is
+    // waiting for.
     const observer = await Observer.open({ config, version: softwareVersion, clock: systemClock, log });
     try {
       return await open({ config, log, logLevels, observer }, lock, how, ignored);
@@ -158,7 +162,7 @@ async function start(
   const closed = new Promise<void>((resolve, reject) => {
     settle = { resolve, reject };
   });
-  // Callers need not wait for `closed`, so an unwatched rejection must not end the process.
+  // Callers need not await `closed`, so an unhandled rejection must not end the process.
   closed.catch(() => undefined);
   const controller = new Controller({
     config,
@@ -187,10 +191,11 @@ async function start(
     },
   });
   routersOnline = () => controller.routersOnline;
-  // Catches errors that no caller waits for, such as damage found by a timer that read the model.
+  // Catches errors that have no caller to handle them, such as damage that a timer finds when it reads the model.
   const onUncaught = (error: unknown): void => {
     const { code, message } = toQuorateError(error);
-    // The member reports its own failures, so this was only a task beside it that could not open a file.
+    // This error is not fatal. The member reports its own failures, so it came from a background task that could not
+    // open a file.
     if (code === 'too-many-files') log.warn('cannot-open-files', 'a task could not open a file', { found: message });
     else controller.failed(error);
   };
@@ -227,7 +232,10 @@ function connectionOptions(config: ControllerConfig, purpose: string): Connectio
   return { ...config.nats, name: `quorate ${config.cluster} ${config.nodeId} ${purpose}`, inbox, inOrder: true };
 }
 
-/** With more than one NATS server configured, returns the connections to the first, which is the controller's own. */
+/**
+ * If several NATS servers are configured, keeps moving the connections back to the first, which is the controller's
+ * own.
+ */
 function keepHome(config: ControllerConfig, connections: Connections, controller: Controller, log: Log): void {
   const [server, other] = ownFirst(config.nats.servers);
   if (server === undefined || other === undefined) return;
@@ -289,7 +297,8 @@ async function watch(
       observer.connected(name, false);
       controller.connectionLost(name);
       log.warn('nats-lost', 'lost the connection to NATS', { server: status.server });
-      // Clients reach the leader on this connection. If `control` still works, another member can take over.
+      // Clients reach the leader on the `service` connection. If `control` still works, hand leadership to another
+      // member.
       if (name === 'service') void connections.control.rtt().then(handOver, () => undefined);
     }
     if (status.type === NatsEvents.Reconnect) {

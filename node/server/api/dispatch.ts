@@ -26,7 +26,7 @@ export interface DispatchOptions {
   readonly protocol?: VersionRange;
 }
 
-/** The tokens of a request's subject. NATS permissions bind the sender and the verb. */
+/** The tokens of a request's subject. NATS permissions enforce the sender and the verb. */
 export interface Asked {
   readonly to: string;
   readonly from: string;
@@ -34,7 +34,7 @@ export interface Asked {
 }
 
 /**
- * Returns what the handler returns.
+ * Validates the request, calls its handler, and returns the handler's result.
  * @throws QuorateError `invalid-request` | `unsupported-version` | `unknown-verb`, or the handler's refusal
  */
 export function dispatch(body: unknown, { verb, from }: Asked, { handlers, protocol }: DispatchOptions): unknown {
@@ -55,7 +55,8 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
   if (!isVerb(verb) || sinceOf(verb) > max) throw new QuorateError('unknown-verb', `there is no verb ${verb}`);
   if (apiVerbs[verb].changes && hasProtoKey(params, keyDepthMax))
     throw new QuorateError('invalid-request', '`__proto__` cannot be used as a key', { remedy: 'Choose another key.' });
-  // Each verb's parameters are validated by its own schema; TypeScript cannot follow that by key.
+  // The cast is safe because each verb's parameters are validated by its own schema, which TypeScript cannot infer from
+  // the key.
   const handler = handlers[verb] as (params: unknown, context: RequestContext) => unknown;
   return handler(validate(compiled(apiVerbs[verb].params), params ?? {}, 'invalid-request', verb), {
     requestId,
@@ -65,10 +66,16 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
   });
 }
 
-/** The deepest keys that a client chooses are those of `params.patch.tags`. */
+/**
+ * Depth to which parameters are searched for `__proto__`. The deepest keys that a client chooses are in
+ * `params.patch.tags`.
+ */
 const keyDepthMax = 3;
 
-/** Schemas drop this key silently, so the write would be acknowledged without it. */
+/**
+ * Whether the value has a `__proto__` key. Schemas drop that key silently, so the write would be acknowledged without
+ * it.
+ */
 function hasProtoKey(value: unknown, depth: number): boolean {
   if (depth === 0 || typeof value !== 'object' || value === null) return false;
   return Object.hasOwn(value, '__proto__') || Object.values(value).some((each) => hasProtoKey(each, depth - 1));

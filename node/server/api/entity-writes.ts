@@ -1,4 +1,4 @@
-/** Proposes changes of entities, in the form that all members understand. */
+/** Proposes changes of entities, in an encoding that all members understand. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
@@ -26,14 +26,15 @@ export class EntityWrites {
   }
 
   /**
-   * A request that is repeated while its change is in flight joins it, without another log entry.
-   * @param isChecked the command has passed `schemas` already, and is proposed at once, which keeps the order of an undo
+   * Proposes a command. A retry that arrives while the change is in flight shares its result, and adds no log entry.
+   * @param isChecked the command has already passed `schemas`, and is proposed immediately, which preserves the order
+   * of the commands of an undo
    * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity` | `paused`
    */
   propose(replica: Replica, command: EntityCommand, isChecked = false): Promise<ProposalOutcome> {
     if (isAboutConfigs(command) && !this.#gates.isRaised('typed-config'))
       throw new QuorateError('gate-closed', 'configs need the feature typed-config, which is not enabled yet');
-    // Each attempt has a time of its own.
+    // Ignore the time and the author when comparing a retry with the first request. Each attempt has its own timestamp.
     const contents = { ...command, at: 0, by: '' };
     return this.#inFlight.once('entity', command.requestId, contents, () =>
       isChecked || !needsSchemaCheck(command) ? this.#send(replica, command) : this.#checkAndSend(replica, command),
@@ -46,14 +47,15 @@ export class EntityWrites {
     try {
       return await this.#send(replica, await this.schemas.checked(this.#model, command));
     } catch (error) {
-      // A repeated request gets its first outcome, although its type may have been replaced since.
+      // A retry must get the outcome of the first request, even if the config's type has been replaced since.
       if (this.#model.outcomeOf(command.requestId) === undefined) throw error;
       return this.#send(replica, command);
     }
   }
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
-    // The model would refuse the change too, but with an entry. A migration fails if one is applied while it copies the model.
+    // Refuse early. The model would refuse the change too, but only after a log entry was appended, and a migration
+    // fails if an entry is applied while it copies the model.
     if (this.#model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
     const data = this.#encode(command);
     return new Promise((resolve) => replica.propose(data, resolve));
@@ -62,7 +64,7 @@ export class EntityWrites {
   #encode(command: EntityCommand): Uint8Array {
     if (!this.#gates.isRaised('json-commands')) return encodeCommand(command);
     if (this.#gates.isRaised('lasting-journal')) return encodeCommandAsJson(command);
-    // Older members would ignore the optional fields, and reach another model.
+    // Omit the optional fields. Older members would ignore them, and end up with a different model.
     return encodeCommandAsJson(Object.assign({}, command, { partOf: undefined, createdAt: undefined }));
   }
 }
@@ -70,7 +72,8 @@ export class EntityWrites {
 /** The value for `Stamp.partOf`. @throws QuorateError `invalid-request` */
 export function partOfStamp(requestId: string, partOf: string | undefined): string | undefined {
   if (partOf === undefined || commandIdOf({ requestId }) === partOf) return undefined;
-  // The console of 0.2.0 sends an undo as `UUID-6`, which must begin a command of its own.
+  // Accept a request id that equals `partOf`. The console of 0.2.0 sends an undo with an id such as `UUID-6`, which
+  // looks like a later part of a command but must start a command of its own.
   if (requestId === partOf || requestId.startsWith(`${partOf}-`)) return partOf;
   throw new QuorateError(
     'invalid-request',

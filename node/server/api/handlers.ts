@@ -65,16 +65,17 @@ export interface HandlerParts {
   readonly watches: Pick<Watches, 'dataLoss'>;
 }
 
-/** Rows searched in one piece, which takes some milliseconds, with a filter too. */
+/** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
 const pieceRows = 2_000;
-/** Results of long requests that are kept for clients that repeat them. */
+/** Number of results of long-running requests that are cached for clients that retry. */
 const resultsRememberedMax = 64;
-/** Bytes read for one answer; NATS carries no more by default. */
+/** Maximum bytes read for one answer. This is NATS's default message limit. */
 const pageBytesMax = 1024 * 1024;
 
 export function createHandlers(context: Context, parts: HandlerParts): ApiHandlers {
   const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
-  // Requests get a process of their own for the folder of scheduled backups, so that they do not wait for a backup.
+  // Requests access the folder of scheduled backups through a separate process, so that they do not wait for a running
+  // backup.
   const scheduleFolder = config.backup && context.openBackupFolder(config.backup.directory);
 
   function replica(): Replica {
@@ -110,7 +111,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     if (scheduleFolder === undefined) return listSnapshots(backupDirectory);
     const path = scheduleFolder.directory;
     const scheduled = await scheduleFolder.run('list').catch((error: unknown) => {
-      // The other snapshots are most needed when this folder fails.
+      // Report the failure as an item and keep listing, because the other snapshots are needed most when this folder
+      // fails.
       return [{ path, name: basename(path), sizeBytes: 0, manifest: null, problem: toQuorateError(error).message }];
     });
     return path === resolve(backupDirectory) ? scheduled : [...(await listSnapshots(backupDirectory)), ...scheduled];
@@ -130,7 +132,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
   const hashes = new ModelHashes(context, { replica });
 
-  /** Waits until the model may be read such that everything committed before is seen. */
+  /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
   function linearizable(stale: boolean): Promise<void> {
     if (stale) {
       replica();
@@ -142,7 +144,10 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   const gates = new GateCache(storage.model);
   const writes = new EntityWrites(gates, storage.model);
 
-  /** A change from before the present timeline is part of the model with which the timeline began. */
+  /**
+   * Builds the result of a write. A change from before the current timeline is reported at the position where that
+   * timeline began.
+   */
   function resultOf({ entity, index }: ChangeRow): ApiResult<'model.create'> {
     const { position: present, journalStart } = meta();
     return { entity, position: { ...present, index: Math.max(index, journalStart) } };
@@ -244,7 +249,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       return (await planUndo(storage.model, params, stamp(context), writes.schemas)).plan;
     },
     'model.undo': (params, context) =>
-      // The command line derives `overwrite` from the position of the model, so it differs when the command is repeated.
+      // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a
+      // retry.
       repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
         await readBarrier(replica());
         const undo = await planUndo(storage.model, params, stamp(context), writes.schemas);
@@ -407,9 +413,9 @@ function changesAfter(storage: Storage, after: Position | null, limit: number): 
 }
 
 /**
- * Reads a page of entities in pieces, so that neither a rare match among many entities nor very large ones block the event
- * loop for more than some milliseconds. Changes made between the pieces may be in the page or not. The page has the position
- * of its beginning, so a client that follows the changes from there misses none.
+ * Reads a page of entities in steps, so that neither a selective filter on many entities nor very large entities block
+ * the event loop for more than a few milliseconds. Changes made between the steps may or may not be in the page. The
+ * page carries the position at which the read began, so a client that follows the changes from there misses none.
  */
 export function pageReading(
   model: Pick<ModelStore, 'list' | 'idFurther'>,
@@ -427,7 +433,8 @@ export function pageReading(
     entities.push(...found);
     const more = found.length === wanted;
     const last = found.at(-1);
-    // A short piece either ended the kind, or reached the bytes that an answer may have.
+    // A step that returns fewer entities than requested has either no more matches or reached the size limit. Find out
+    // which.
     const isCut =
       !more &&
       last !== undefined &&

@@ -1,9 +1,10 @@
 /**
- * Runs each request once, however often a client repeats it under its request id. A repeated request gets the first one's
- * result; a request with the same id and other contents is refused.
+ * Runs each request once, however often a client retries it with the same request id. A retry gets the result of the
+ * first request. A request with the same id and different contents is refused.
  *
- * Changes of entities are held here only while they are in flight, because the journal answers for them afterwards
- * (`node/model/apply.ts`). Other requests leave no trace in the log, so their last results are remembered here.
+ * Changes of entities are tracked here only while they are in flight, because the journal detects their retries
+ * afterwards (`node/model/apply.ts`). Other requests leave no trace in the log, so their most recent results are cached
+ * here.
  */
 import { canonicalJson } from '../../../messaging/entity-hash.js';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -25,8 +26,10 @@ export class Idempotency {
   }
 
   /**
+   * Runs `work`, or returns the result of the earlier request with this id.
    * @param scope requests in different scopes may share an id; all requests in one scope have the same type of result
-   * @param contents everything that makes the request what it is; compared only if the id is known
+   * @param contents the values that a retry must have in common with the first request; compared only if the id is
+   * known
    * @throws QuorateError `invalid-request`
    */
   once<Result>(scope: string, requestId: string, contents: unknown, work: () => Promise<Result>): Promise<Result> {
@@ -38,7 +41,7 @@ export class Idempotency {
     }
     const result = work();
     this.#known.set(key, { contents, result });
-    // A refused request changed nothing, so a repeat of it runs again.
+    // Forget a refused request. It changed nothing, so a retry may run again.
     result.then(
       () => this.#remember(key),
       () => this.#known.delete(key),

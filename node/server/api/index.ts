@@ -1,6 +1,6 @@
 /**
- * The API on NATS: receives requests, alone or in batches, holds senders to their limits, and answers. `dispatch.ts` validates
- * each request, and `handlers.ts` holds the work of each verb.
+ * The API server on NATS. It receives single and batched requests, enforces the limits for each sender, and sends the
+ * answers. `dispatch.ts` validates each request, and `handlers.ts` implements the verbs.
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
@@ -25,32 +25,38 @@ import { type Asked, type DispatchOptions, dispatch, isVerb } from './dispatch.j
 /** A result to encode and send. */
 interface Due {
   readonly message: Msg;
-  /** `batch` for the answers to a batch. */
+  /** The verb of the request, or `batch` for a batch. */
   readonly verb: string;
   readonly result: unknown;
 }
 
 /** Roles that may use the API. */
 const askers: readonly Role[] = ['operator', 'controller', 'registrar'];
-/** Requests that are being answered; more are refused as `overloaded`. */
+/** Maximum number of requests in progress. Further requests are refused as `overloaded`. */
 export const requestsMax = 20_000;
-/** Share of these for one sender, so that there is room left for others. */
+/** Maximum number of queued requests from one sender, which leaves room for other senders. */
 export const requestsOfSenderMax = requestsMax / 2;
-/** Limit for one sender: about two thirds of the requests that a controller can answer. */
+/** Default rate limit for one sender: about two thirds of the rate at which a controller can answer. */
 export const requestsPerSecondMaxDefault = 20_000;
-/** Requests over the limit that still get a refusal; a sender that goes on after that gets no answer. */
+/**
+ * Maximum rate of refusals sent to a sender that is over its limit. Beyond this rate, its requests are dropped
+ * silently.
+ */
 const refusalsPerSecondMax = 1_000;
-/** Senders whose requests are counted. */
+/** Maximum number of senders that the rate limits track. */
 const sendersMax = 10_000;
-/** Requests begun in one turn of the event loop. */
+/** Maximum number of requests started in one turn of the event loop. */
 const requestsPerTurnMax = 256;
-/** Time in a turn for beginning requests, and again for answering them: a tenth of the shortest election timeout each. */
+/**
+ * Time budget per turn for starting requests, and separately for answering them. It is a tenth of the shortest election
+ * timeout.
+ */
 const perTurnMsMax = 10;
 const requestBytesPerTurnMax = 1024 * 1024;
 const requestBytesWaitingMax = 64 * 1024 * 1024;
-/** By this time, the requests that fill the queue have been answered. */
+/** Retry delay for a request that finds the queue full. The queued requests have been answered by then. */
 const retryAfterFullMs = 1_000;
-/** Default of NATS, used until the server has announced its own limit. */
+/** NATS's default `max_payload`, used until the server has announced its own limit. */
 const maxPayloadDefault = 1024 * 1024;
 
 export type LeaderSubject = 'untested' | 'works' | 'denied';
@@ -62,7 +68,7 @@ export class ApiServer {
   #leader: Subscription | undefined;
   #leaderSubject: LeaderSubject = 'untested';
   #any: Subscription | undefined;
-  /** Requests that were begun and not answered yet. */
+  /** Number of requests that have been started and not answered yet. */
   #running = 0;
   #stopped = false;
   readonly #limits: SenderLimits;
@@ -93,7 +99,7 @@ export class ApiServer {
     this.#answers = new TurnQueue({
       handle: (due) => this.#answer(due),
       senderOf: ({ message }) => senderOf(message),
-      // `requestsMax` already bounds the requests that were begun.
+      // No byte limits are needed here, because `requestsMax` already bounds the number of started requests.
       bytesOf: () => 0,
       perTurnMax: unlimited,
       perTurnBytesMax: unlimited,
@@ -103,12 +109,15 @@ export class ApiServer {
     });
   }
 
-  /** Requests that are being answered now. */
+  /** Number of requests that are queued or in progress. */
   get running(): number {
     return this.#running + this.#queue.depth;
   }
 
-  /** Has no effect if the server has started already. */
+  /**
+   * Subscribes to the requests for this controller and for all controllers. Has no effect if the server has already
+   * started.
+   */
   start(handlers: DispatchOptions['handlers']): void {
     if (this.#subscriptions.length > 0) return;
     this.#handlers = handlers;
@@ -117,8 +126,8 @@ export class ApiServer {
   }
 
   /**
-   * Turns answers to requests for any member on or off. A controller outside the cluster would refuse questions that a
-   * member can answer.
+   * Subscribes to or unsubscribes from requests addressed to any member. A controller outside the cluster must not
+   * receive them, because it would refuse requests that a member could answer.
    */
   setServing(serving: boolean): void {
     if (serving === (this.#any !== undefined)) return;
@@ -130,7 +139,10 @@ export class ApiServer {
     }
   }
 
-  /** What is known about the subscription on which writes arrive. NATS does not say which one it refuses for a limit. */
+  /**
+   * Whether the subscription on which writes arrive is known to work. It is tracked because NATS does not report which
+   * subscription it refused for a limit.
+   */
   get leaderSubject(): LeaderSubject {
     return this.#leaderSubject;
   }
@@ -139,7 +151,7 @@ export class ApiServer {
     if (this.#leaderSubject === 'works') this.#leaderSubject = 'untested';
   }
 
-  /** Turns answers to requests for the leader on or off. */
+  /** Subscribes to or unsubscribes from requests addressed to the leader. */
   setLeading(leading: boolean): void {
     if (leading === (this.#leader !== undefined)) return;
     this.#leaderSubject = 'untested';
@@ -153,7 +165,7 @@ export class ApiServer {
         },
       });
     } else {
-      // Requests that arrived already get a refusal instead of no answer.
+      // Drain the subscription, so that requests that have already arrived get a refusal instead of no answer.
       this.#leader?.drain().catch(() => undefined);
       this.#leader = undefined;
     }
@@ -193,7 +205,9 @@ export class ApiServer {
     else if (!this.#queue.push(message)) this.#refuseFlood(message, from, retryAfterFullMs);
   }
 
-  /** Refuses a request over the limit. Only some get an answer, because the answers would be the next flood. */
+  /**
+   * Refuses a request over the limit. Only some refusals are sent, because they would otherwise be a flood themselves.
+   */
   #refuseFlood(message: Msg, from: string, retryAfterMs: number): void {
     this.counters.refused += 1;
     this.refusedBy['overloaded'] = (this.refusedBy['overloaded'] ?? 0) + 1;
@@ -206,7 +220,7 @@ export class ApiServer {
     this.#running += 1;
     this.#handle(message)
       .then((due) => {
-        // An answer that is ready needs no reading, so it does not wait for its turn.
+        // Send a finished result immediately. Only a `Reading`, which is done in steps, goes through the queue.
         if (typeof due.result !== 'function') this.#answer(due);
         else if (!this.#answers.push(due)) throw new QuorateError('overloaded');
       })
@@ -244,7 +258,10 @@ export class ApiServer {
     return { message, verb: asked.verb, result: await this.#dispatch(body, asked) };
   }
 
-  /** The message was counted as one request, so this counts the others, against the same limits. */
+  /**
+   * Handles a batch. The message was already counted as one request, so the remaining requests are counted against the
+   * same limits here.
+   */
   async #handleBatch(body: unknown, asked: Asked): Promise<ApiBatchResult> {
     const { requests } = validate(apiBatchSchema, body, 'invalid-request', 'the batch');
     if (!isVerb(asked.verb) || !isBatched(asked.verb))
@@ -297,7 +314,7 @@ export class ApiServer {
     try {
       message.respond(answer);
     } catch (error) {
-      // The connection is closed.
+      // Responding fails if the connection is closed.
       this.#context.log.warn('answer-not-sent', 'an answer could not be sent', {
         ...requestIn(message),
         error: String(error),
@@ -306,7 +323,7 @@ export class ApiServer {
   }
 }
 
-/** Name of the sender, which the NATS permissions bind to the subject. */
+/** Name of the sender, from the subject token that NATS permissions enforce. */
 const senderOf = ({ subject }: Msg): string => subjectToken(subject, 2);
 
 function askedBy(message: Msg): Asked {
@@ -320,7 +337,10 @@ function describe(body: unknown, { verb, from }: Asked) {
 
 const requestIn = (message: Msg) => describe(parseJson(message), askedBy(message));
 
-/** The leader's clients may repeat a refused request: the removal of this controller says nothing about the present leader. */
+/**
+ * Turns `not-a-member` and `removed` into `not-leader` if the request was addressed to the leader. The client may then
+ * retry, because this controller's removal does not affect the current leader.
+ */
 function forWhomItWasMeant({ to }: Asked, error: QuorateError): QuorateError {
   const isForLeader = to === 'leader';
   return isForLeader && notAMember.has(error.code) ? new QuorateError('not-leader', error.message) : error;

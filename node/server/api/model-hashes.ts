@@ -32,7 +32,7 @@ export class ModelHashes {
     return prepared.result;
   }
 
-  /** Begins when the model reaches `index`, or at once without one. */
+  /** Starts hashing when the model reaches `index`, or immediately if no index is given. */
   #begin(prepared: PreparedHash, index: number | undefined, waitMs: number): Promise<boolean | 'missed'> {
     const { clock } = this.#context;
     const replica = this.#parts.replica();

@@ -1,6 +1,6 @@
 /**
- * Registers the controller as a NATS service, so that any NATS tool finds it with `$SRV.PING`, `$SRV.INFO` and `$SRV.STATS`.
- * The API itself does not use service endpoints, because they cannot choose the leader.
+ * Registers the controller as a NATS service, so that any NATS tool finds it with `$SRV.PING`, `$SRV.INFO` and
+ * `$SRV.STATS`. The API itself does not use service endpoints, because they cannot route a request to the leader.
  */
 import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
@@ -9,7 +9,7 @@ import type { ControllerConfig } from '../config.js';
 
 const name = 'quorate-controller';
 
-/** Ends with the connection. */
+/** Answers the discovery requests until the connection is closed. */
 export function answerAsNatsService(
   connection: NatsConnection,
   config: Pick<ControllerConfig, 'cluster' | 'nodeId'>,
@@ -31,7 +31,7 @@ export function answerAsNatsService(
       const [, verb = '', kind = name, id = service.id] = message.subject.split('.');
       const answer = answers[verb];
       if (answer === undefined || kind !== name || id !== service.id) return;
-      // A client must not make a controller answer somebody else.
+      // Check the reply subject, so that a client cannot make a controller send messages to another client.
       if (isServiceInbox(subjects, message.reply)) message.respond(JSON.stringify(answer));
     },
   });

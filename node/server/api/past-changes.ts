@@ -1,4 +1,7 @@
-/** Answers `model.history` from the journal, which is read in pieces, so that its length never blocks the event loop. */
+/**
+ * Answers `model.history` from the journal. The journal is read in steps, so that a long one never blocks the event
+ * loop.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition, parsePosition } from '../../../messaging/position.js';
@@ -18,9 +21,9 @@ import {
 
 export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName'>;
 
-/** Indexes that are searched in one piece, which takes some milliseconds. */
+/** Number of indexes searched in one step, which takes a few milliseconds. */
 const pieceIndexes = 1_000;
-/** Rows that are read in one piece. The row of a config may have 128 KiB. */
+/** Maximum number of rows read in one step. The row of a config can be up to 128 KiB. */
 const pieceRows = 100;
 
 /** The changes that the journal holds, newest first. `before` and `after` are row indexes. */
@@ -41,8 +44,9 @@ export async function* changesBack(
 }
 
 /**
- * The row index of a position as people write it, and whether the journal reaches back that far. Null for other texts.
- * @throws QuorateError `not-found` if the journal does not hold that timeline
+ * Parses a position that a user has typed, and returns its row index and whether the journal reaches back that far.
+ * Returns null if the text is not a position.
+ * @throws QuorateError `not-found` if the journal does not contain that timeline
  */
 export function rowAt(meta: ModelMeta, text: string): { readonly row: number; readonly isKept: boolean } | null {
   const named = parsePosition(text);
@@ -55,7 +59,7 @@ export function rowAt(meta: ModelMeta, text: string): { readonly row: number; re
       remedy: `The history of this model begins at ${formatPosition(journalBeginning(meta))}. Earlier models are in the backups: \`quorate snapshot list\`.`,
     });
   const row = named.index - span.offset;
-  // Beyond the end of an earlier timeline lie the rows of the next one.
+  // Reject an index beyond the end of an earlier timeline, because those rows belong to the next timeline.
   if (row > span.through && span.timeline.id !== meta.position.timeline.id)
     throw new QuorateError(
       'not-found',
@@ -87,7 +91,10 @@ export async function firstOf(rows: AsyncGenerator<ChangeRow>): Promise<ChangeRo
   return undefined;
 }
 
-/** @param earlier the change before this one, if that is of the same entity */
+/**
+ * Converts a row of the journal to an entry of the history.
+ * @param earlier the preceding change of the same entity, if it is known
+ */
 export function pastChange(
   meta: ModelMeta,
   row: ChangeRow,
@@ -108,7 +115,7 @@ export function pastChange(
   };
 }
 
-/** Counts changes by what was done to which kind. */
+/** Counts changes by type of change and kind of entity. */
 export class Counts {
   readonly #counts = new Map<string, ChangeCount>();
 
@@ -123,14 +130,19 @@ export class Counts {
   }
 }
 
-/** Half of the largest message that NATS carries by default. A change of a config has up to 128 KiB. */
+/**
+ * Size limit of a list in an answer: half of NATS's default message limit. A change of a config can be up to 128 KiB.
+ */
 const listedBytesMax = 512 * 1024;
 
 /** Keeps a list of entities or changes within the size of an answer. */
 export class AnswerRoom {
   #bytes = 0;
 
-  /** The first item always fits. Once an item does not, no later one does. */
+  /**
+   * Counts the item and returns whether it fits. The first item always fits. After an item has not fitted, no later one
+   * does.
+   */
   takes(item: unknown): boolean {
     const isFirst = this.#bytes === 0;
     this.#bytes += Buffer.byteLength(JSON.stringify(item));
@@ -140,7 +152,10 @@ export class AnswerRoom {
 
 type Answer = ApiResult<'model.history'>;
 
-/** Cursors are at least 1, but rows of earlier timelines may be below that. They get the numbers just under this one. */
+/**
+ * Cursors must be at least 1, but rows of earlier timelines may have lower indexes. Those are mapped to cursors at or
+ * just below this value.
+ */
 const cursorOfRowZero = 2 ** 48;
 const cursorOf = (row: number): number => (row >= 1 ? row : cursorOfRowZero + row);
 const rowOfCursor = (cursor: number): number =>
@@ -180,7 +195,10 @@ async function entityBefore(
   return { changes, next: rows.length > changes.length ? (rows[changes.length - 1]?.index ?? null) : null };
 }
 
-/** Groups neighbouring changes by command. A command whose changes lie far apart is listed twice. */
+/**
+ * Returns a page of the history, with adjacent changes grouped by command. A command whose changes are far apart is
+ * listed twice.
+ */
 async function commandsBefore(
   journal: Journal,
   meta: ModelMeta,
@@ -204,7 +222,7 @@ async function commandsBefore(
   return page(null);
 }
 
-/** A deleted entity is known by the journal only. */
+/** Resolves a name or id to an id. A deleted entity is looked up in the journal, which is the only record of it. */
 async function idOf(journal: Journal, kind: string, ref: string): Promise<string> {
   const held = journal.idOfName(kind, ref) ?? journal.get(kind, ref)?.id;
   if (held !== undefined) return held;

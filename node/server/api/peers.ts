@@ -1,4 +1,4 @@
-/** Requests between controllers besides Raft: the handler of each verb. */
+/** Handlers for the requests between controllers other than Raft messages. */
 import { decode, encode } from '@msgpack/msgpack';
 import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
@@ -29,7 +29,7 @@ interface PeerRequest {
   read<Schema extends z.ZodType>(schema: Schema): z.output<Schema>;
 }
 
-/** A handler without a result of its own is answered with this controller's membership. */
+/** If a handler returns nothing, the request is answered with this controller's membership. */
 type PeerHandler = (parts: PeerParts, request: PeerRequest) => unknown;
 
 const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {

@@ -1,6 +1,6 @@
 /**
- * Answers `routers.rollout` and `routers.rejections` from the leader's table of routers. Whether a router has come far enough is
- * one comparison of positions. The journal is read only to find out which change a rejection belongs to.
+ * Answers `routers.rollout` and `routers.rejections` from the leader's table of routers. Whether a router has reached a
+ * change is decided by comparing positions. The journal is read only to find out which change a rejection belongs to.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
@@ -17,7 +17,7 @@ interface Command {
   readonly first: ChangeRow | undefined;
 }
 
-/** Results of searches in the journal that are kept for clients that poll. */
+/** Number of journal searches whose results are cached for clients that poll. */
 const searchesKeptMax = 64;
 /** The ids of the model's routers are read again after this time, or when their number changes. */
 const routerIdsKeptMs = 10_000;
@@ -88,7 +88,10 @@ export class Rollouts {
     return { routers: new Set(all.map(({ router }) => router)).size, entities };
   }
 
-  /** Routers stand at changes of entities, so they never reach the index of another entry that follows the last change. */
+  /**
+   * Returns the position that routers must reach. It is capped at the newest entity change, because routers never
+   * advance to the index of any other entry that follows it.
+   */
   #target(given: Position | undefined): Position {
     const newest = readerOf(this.#model).position();
     if (newest === null) throw new QuorateError('not-a-member');
@@ -103,8 +106,9 @@ export class Rollouts {
   }
 
   /**
-   * A command causes the rejection of an entity that it changed. It also causes that of an older entity which has reached the
-   * router since, because a policy or a reference brings entities into the part that a router holds.
+   * Whether the command caused the rejection. It did if it changed the rejected entity. It also did if an older entity
+   * has reached the router since the command, because a policy or a reference can bring existing entities into a
+   * router's part of the model.
    */
   #isCausedBy({ entities, first }: Command, target: Position, rejection: Rejection): boolean {
     if (entities.has(keyOf(rejection))) return true;
@@ -151,7 +155,9 @@ export class Rollouts {
   }
 }
 
-/** `applied` includes routers that went past the position with a rejection. */
+/**
+ * Returns a router's state relative to `target`. `applied` includes routers that rejected a change on the way there.
+ */
 function stateAt(target: Position, { presence, position, applied }: Progress): keyof Rollout['counts'] {
   if (presence === 'offline') return 'offline';
   if (!hasReached(position, target)) return 'pending';

@@ -1,4 +1,4 @@
-/** The thread of `SchemaChecks`. It answers the questions in their order. */
+/** The worker thread of `SchemaChecks`. It answers requests in the order in which they arrive. */
 import { parentPort } from 'node:worker_threads';
 import { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
 import type { SchemaQuestion } from './schema-checks.js';

@@ -1,6 +1,7 @@
 /**
- * Validates config types and configs on the leader, before they are proposed. A thread does the work, so that no schema delays a
- * heartbeat or another write. It is started by the first check and ends when it is idle, so it costs nothing otherwise.
+ * Validates config types and configs on the leader, before they are proposed. A worker thread does the work, so that no
+ * schema can delay a heartbeat or another write. The thread is started by the first check and exits when it is idle, so
+ * it costs nothing while unused.
  */
 import { Worker } from 'node:worker_threads';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -10,7 +11,9 @@ import { isJsonMap, type JsonMap } from '../../../messaging/kinds/document.js';
 import type { SchemaProblem } from '../../../messaging/kinds/json-schema.js';
 import { type EntityCommand, type EntityStore, schemaSha256Of, subjectOf } from '../../model/index.js';
 
-/** Without `data`, the schema itself is checked. */
+/**
+ * A request to the worker thread to validate `data` against `schema`. Without `data`, the schema itself is validated.
+ */
 export interface SchemaQuestion {
   readonly schema: JsonMap;
   readonly data?: unknown;
@@ -33,7 +36,8 @@ export class SchemaChecks {
   #idle: NodeJS.Timeout | undefined;
 
   /**
-   * The command as it may be proposed. If the config or its type is missing, the state machine will refuse it.
+   * Validates the command, and returns it in the form to propose. If the config or its type is missing, the command is
+   * returned unchanged, and the state machine will refuse it.
    * @throws QuorateError `invalid-entity` | `overloaded`
    */
   async checked(store: Pick<EntityStore, 'get'>, command: EntityCommand): Promise<EntityCommand> {
@@ -75,7 +79,8 @@ export class SchemaChecks {
     });
     worker.on('error', (error: Error) => {
       if (worker !== this.#worker) return;
-      // Only the first question has caused the failure. The others can be asked again.
+      // The first waiting check caused the failure. The others are refused as `overloaded`, so that they can be
+      // retried.
       const [first, ...others] = this.#waiting;
       first?.reject(new QuorateError('invalid-entity', `the schema could not be checked: ${error.message}`));
       for (const other of others) other.reject(new QuorateError('overloaded', 'the check of the config was cut short'));

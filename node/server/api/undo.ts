@@ -1,7 +1,7 @@
 /**
- * Takes back what one command changed. The inverse is made of ordinary changes, which the state machine tries beside the model
- * first. Each has a request id made from that of the undo, so a repeated undo goes on where the first one stopped, also on
- * another leader.
+ * Undoes the changes of one command. The undo consists of ordinary changes, which are first tried on an overlay of the
+ * model. Each change has a request id that is derived from the id of the undo, so a retried undo continues where the
+ * first attempt stopped, even on another leader.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -47,14 +47,14 @@ import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 type Params = ApiParsedParams<'model.undo'>;
 type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter'>;
 
-/** Listed in a plan, so that an answer stays small. */
+/** Limits on the steps and obstacles listed in a plan, to keep the answer small. */
 const stepsShownMax = 100;
 const obstaclesMax = 20;
-/** Entities that are looked at in one piece. */
+/** Number of entities to examine before yielding to the event loop. */
 const pieceEntities = 100;
-/** Changes on their way through the log at the same time. */
+/** Maximum number of changes in flight at the same time. */
 const underWayMax = 256;
-/** Other writes that are expected between two changes of one command, at most. */
+/** Maximum number of other writes that are expected between two changes of one command. */
 const commandGapMax = 1_000;
 
 interface Undo {
@@ -86,7 +86,8 @@ export async function planUndo(
       counts.add(done.type, kind);
       continue;
     }
-    // Read both in one turn, so that the command expects an entity whose last change was judged here.
+    // Read the last change and the entity in the same turn, so that the command expects exactly the version that is
+    // checked here.
     const [since, now] = [later.of(net), overlay.get(kind, id)];
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
@@ -99,11 +100,12 @@ export async function planUndo(
     }
     let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
     if (command === null) continue;
-    // Rows of earlier timelines may have indexes below 0, which stands for overwriting nothing.
+    // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
+    // have negative indexes.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
       hinder(() => changedSince(since, metaOf(store)), since);
     try {
-      // The type may have been replaced since the data was valid.
+      // Validate the old data again, because the config's type may have been replaced since.
       if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command);
     } catch (error) {
       hinder(() => toQuorateError(error));
@@ -138,7 +140,10 @@ export async function planUndo(
   };
 }
 
-/** @param propose carries out one change, and throws if the state machine refuses it */
+/**
+ * Applies a planned undo, or throws its first obstacle.
+ * @param propose carries out one change, and throws if the state machine refuses it
+ */
 export async function runUndo(
   { plan, commands }: Undo,
   propose: (command: EntityCommand) => Promise<{ readonly position: Position }>,
@@ -147,7 +152,7 @@ export async function runUndo(
   if (first !== undefined) throw QuorateError.fromWire(first.error);
   let { position } = plan;
   for (let from = 0; from < commands.length; from += underWayMax) {
-    // Proposed in order, they are applied in order.
+    // The commands are proposed in order, so they are applied in order.
     const answers = await Promise.allSettled(
       commands.slice(from, from + underWayMax).map((command) => propose(command)),
     );
@@ -177,7 +182,7 @@ async function rowsOf(store: Store, { change, only }: Params): Promise<readonly 
   return rows;
 }
 
-/** Whether the journal has dropped the first changes of a command, so that an undo would take back only the rest. */
+/** Whether the journal has pruned the first changes of a command, so that an undo would revert only the rest. */
 function isPartlyPruned(store: Store, command: string, oldestKept: ChangeRow): boolean {
   const { position, journalStart } = metaOf(store);
   const isFull = position.index - journalStart >= journalIndexesMax;
@@ -205,14 +210,20 @@ function notKept(store: Store, what: string): QuorateError {
   });
 }
 
-/** Updates from before the feature `model-undo` need the change before them, to tell what they replaced. */
+/**
+ * Finds the change that precedes an update from before the feature `model-undo`. Such updates do not record what they
+ * replaced.
+ */
 async function changeBefore(store: Store, rows: readonly ChangeRow[]): Promise<ChangeRow | undefined> {
   const first = rows.at(-1);
   if (first?.type !== 'updated' || first.replaced !== undefined) return undefined;
   return firstOf(changesOf(store, first.entity.kind, first.entity.id, first.index));
 }
 
-/** The last change of each entity that was changed since, by anybody. Writes go on while an undo is planned. */
+/**
+ * Tracks the latest change, by any client, to each entity since the command that is being undone. Writes continue while
+ * an undo is planned.
+ */
 class LaterChanges {
   readonly #store: Store;
   readonly #nets: readonly NetChange[];
@@ -236,7 +247,9 @@ class LaterChanges {
     for await (const row of changesBack(this.#store, { after, ...text })) this.#note(row);
   }
 
-  /** Includes the changes up to this moment. */
+  /**
+   * Returns the latest change to the entity since `net`, if there is one, including changes made during the planning.
+   */
   of(net: NetChange): ChangeRow | undefined {
     const { position } = metaOf(this.#store);
     if (position.timeline.id !== this.seenThrough.timeline.id)

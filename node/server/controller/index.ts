@@ -1,6 +1,6 @@
 /**
- * One controller, from start to stop: begins as the start-up table decided, and changes its state (blank, member, standalone,
- * removed, damaged) with all that follows from it. `wiring.ts` shows what it consists of.
+ * The lifecycle of one controller. It starts in the mode that the start-up table has decided, and handles the
+ * transitions between its states (blank, member, standalone, removed, damaged). `wiring.ts` lists its components.
  */
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -31,7 +31,10 @@ import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
 import { createParts, type Parts } from './wiring.js';
 
-/** Limits for requests from other controllers, except chunks of snapshots: a request may cost a write to disk, or a file. */
+/**
+ * Rate limits for requests from other controllers, because a request may write to disk or create a file. Snapshot
+ * chunks are exempt.
+ */
 const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
 
 export class Controller {
@@ -142,34 +145,38 @@ export class Controller {
   }
 
   /**
-   * Handles an error that stops the member or this controller. After damage, the controller drops the damaged entry if it
-   * may, or stays up out of service to report the damage. It also stays up if its files are gone, because only this process
-   * still holds their contents. Any other error is fatal.
+   * Handles an error that stops the member or this controller. If data is damaged, the controller drops the damaged
+   * entry if that is safe, or else keeps running out of service to report the damage. It also keeps running if its
+   * files are gone, because this process has the only copy of their contents. Any other error is fatal.
    */
   failed(error: unknown): void {
     const failure = toQuorateError(error);
-    // Only once, because two running processes would otherwise outbid each other for ever.
+    // Renew the incarnation only once. Two live processes with the same id would otherwise outbid each other forever.
     if (failure.details?.['mayBeEnded'] === true && !this.#hasRenewedIncarnation) {
       this.#hasRenewedIncarnation = true;
       this.#services.setLeading(false);
       return void setImmediate(() => this.#renewIncarnation());
     }
-    // Missing files may first show as another error, for example in a compaction.
+    // Check for missing files, which may first surface as another error, for example in a compaction.
     const lost = this.#context.storage.lostFile();
     if (lost === null && failure.code !== 'damaged') return this.#context.onFatal(error);
     if (this.#state.now === 'damaged' || this.#state.now === 'stopping') return;
-    // A removed controller has nothing to keep.
+    // A removed controller has no data worth saving.
     if (lost !== null && this.#state.now === 'removed') return this.#replica.member?.stop();
     this.#state.hasLostFiles = lost !== null;
     const before = this.#state.now;
     this.#state.now = 'damaged';
     this.#services.setLeading(false);
     this.#replica.member?.stop();
-    // Wait for the next turn of the event loop: the damage was found inside a turn of the member, or a read.
+    // Wait for the next turn of the event loop, because the damage was found inside a turn of the member or inside a
+    // read.
     setImmediate(() => (lost === null ? this.#liveWithDamage(failure, before) : this.#liveWithoutFiles(lost)));
   }
 
-  /** Marks nothing on disk: a directory that was only moved or hidden is intact when it is put back. */
+  /**
+   * Goes out of service after the files have disappeared. Nothing is marked on disk, because a directory that was only
+   * moved or hidden is intact when it is put back.
+   */
   #liveWithoutFiles(found: string): void {
     this.#stopMember();
     this.#watches.dataLoss.stop();
@@ -177,7 +184,7 @@ export class Controller {
     this.#status.now();
   }
 
-  /** Starts the member again, with an incarnation higher than the one that an earlier process with a wrong clock has left behind. */
+  /** Restarts the member with a higher incarnation than that of an earlier process whose clock was wrong. */
   #renewIncarnation(): void {
     const { storage, log } = this.#context;
     if (this.#replica.member === undefined) return;
@@ -240,7 +247,7 @@ export class Controller {
     return this.#services.routers?.presence().online ?? 0;
   }
 
-  // ---------------------------------------------------------------------------------------------------------- beginnings
+  // ------------------------------------------------------------------------------------------------ starting a cluster
 
   #sayWhatItWaitsFor(): void {
     const { log, config } = this.#context;
@@ -250,11 +257,11 @@ export class Controller {
     else log.info('blank: waiting for the others, to begin or join a cluster', { expected });
   }
 
-  /** Begins a cluster together with other blank controllers, by the plan that they agreed on. */
+  /** Founds a cluster together with other blank controllers, from the plan that they agreed on. */
   async #beginWithOthers(plan: ClusterPlan): Promise<void> {
     if (this.#state.now !== 'blank' || this.#state.preparedFor !== null)
       throw new QuorateError('cluster-exists', `${this.#context.config.nodeId} is being joined to a cluster`);
-    // Leave the state `blank`, so that no other cluster can join this controller meanwhile.
+    // Leave the state `blank`, so that this controller cannot be joined to another cluster meanwhile.
     this.#state.now = 'starting';
     try {
       await beginCluster(this.#context, plan);
@@ -266,10 +273,10 @@ export class Controller {
     this.#status.now();
   }
 
-  // ---------------------------------------------------------------------------------------------------------- the member
+  // -------------------------------------------------------------------------------------------------------- the member
 
   #startMember(): void {
-    // If NATS limits subscriptions, those that answer `quorate status` must come first.
+    // Start the API first. If NATS limits subscriptions, those that answer `quorate status` are the most important.
     this.#parts.api.start(this.#parts.handlers);
     this.#state.now = 'member';
     let member: Member;
@@ -298,7 +305,7 @@ export class Controller {
     this.#replica.stop();
   }
 
-  /** A recovery works on the log while no member uses it. */
+  /** Stops the member, so that a recovery has exclusive use of the log. */
   #pause(): void {
     this.#state.now = 'starting';
     this.#stopMember();
@@ -324,8 +331,8 @@ export class Controller {
   }
 
   /**
-   * A removed controller stops serving, but its member goes on, also after a restart. It may be the only one that knows that
-   * its removal is committed, and the others cannot elect a leader before they learn that.
+   * A removed controller stops serving, but its Raft member keeps running, even after a restart. It may be the only
+   * member that knows that its removal is committed, and the other members cannot elect a leader until they learn that.
    */
   #onRemoved(by: string): void {
     if (this.#state.now === 'removed') return;
@@ -334,7 +341,10 @@ export class Controller {
     this.#leave();
   }
 
-  /** The member stops too, even one that was removed before: it must not help others with the old log to elect a leader. */
+  /**
+   * Stops serving, and stops the member even if it was already removed, because it must not help other members with the
+   * old log to elect a leader.
+   */
   #onLeftBehind(by: string, logTimeline: Timeline): void {
     if (this.#state.isLeftBehind || this.#state.now === 'stopping') return;
     this.#leave();
@@ -352,7 +362,10 @@ export class Controller {
     });
   }
 
-  /** Transfers leadership before a planned stop, which costs a few milliseconds of writes instead of an election. */
+  /**
+   * Transfers leadership before a planned stop. A transfer pauses writes for a few milliseconds, and avoids waiting for
+   * an election timeout.
+   */
   async handOver(): Promise<void> {
     if (this.#state.isLeading) await this.#replica.handOver();
   }

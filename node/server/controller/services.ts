@@ -1,6 +1,6 @@
 /**
- * Services of a controller that has a model: operations, answers to routers, and the duties of a leader. They begin and end
- * with the replica; some of them work only while this controller leads.
+ * The services of a controller that has a model: operations, the router service, and the duties of a leader. They start
+ * and stop with the replica. Some of them run only while this controller is the leader.
  */
 import { join } from 'node:path';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
@@ -31,7 +31,7 @@ import {
 } from '../routers/index.js';
 import type { Watches } from '../watch/index.js';
 
-/** After a restart, a new leader publishes at most this many of the last changes again. */
+/** After a restart, a new leader republishes at most this many of the most recent changes. */
 const republishedMax = 1_000;
 /** Time limit for comparing the models of all members. */
 const compareMaxMs = 300_000;
@@ -87,7 +87,7 @@ export class Services {
     return this.#context.state.isLeading;
   }
 
-  /** Publishes again the changes whose events were lost with the connection. */
+  /** Republishes the changes whose events were lost with the connection. */
   connectionRestored(): void {
     this.#context.events.connectionRestored();
     if (this.#leading) this.#duties?.publishChanges();
@@ -200,7 +200,7 @@ export class Services {
       }
       if (outcome.type === 'gate' && outcome.raised) signals.emit('statusChanged');
       if (outcome.type === 'restored') this.#onRestored(outcome.index);
-      // The model stays the same, but its changes are counted on a new timeline.
+      // The model stays the same, but its changes belong to a new timeline from now on.
       if (outcome.type === 'timeline') this.historyChanged(outcome.index);
       if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') {
         this.#routers?.refresh();
@@ -211,7 +211,7 @@ export class Services {
     if (this.#leading && changes.length > 0) this.#duties?.publishApplied(changes);
   }
 
-  /** A restore begins a new timeline, so everything that counts indexes starts again. */
+  /** Handles an applied restore. It begins a new timeline, so all tracking of indexes is reset. */
   #onRestored(index: number): void {
     const { storage, log, config, events } = this.#context;
     const position = storage.model.meta()?.position;
@@ -226,13 +226,15 @@ export class Services {
     this.refresh();
   }
 
-  /** Events and routers go on from `index`, because this controller holds another history now. */
+  /**
+   * Makes events and the router service continue from `index`, after this controller has switched to another timeline.
+   */
   historyChanged(index: number): void {
     this.#context.events.restart(index);
     this.refresh();
   }
 
-  /** Routers and the other controllers learn at once what this controller is now. */
+  /** Updates the router service and the status, so that routers and other controllers promptly learn of a change. */
   refresh(): void {
     this.#routers?.refresh();
     this.#context.signals.emit('statusChanged');
@@ -244,7 +246,7 @@ export class Services {
     if (state.now === 'removed') return;
     this.setLeading(role === 'leader');
     this.#catchUp.look();
-    // A standalone controller has no followers, so a leader would be no news.
+    // A standalone controller has no followers, so it publishes no leadership events.
     if (state.now === 'standalone') this.#news.stop();
     else this.#news.changed({ role, term, leader });
     signals.emit('statusChanged');
@@ -265,7 +267,9 @@ export class Services {
     return this.#leading && !this.#parts.watches.rivals.standsAside;
   }
 
-  /** Stops or resumes answers when another cluster of the same name takes precedence, or no longer does. */
+  /**
+   * Stops answering requests when another cluster with the same name has priority, and resumes when it no longer has.
+   */
   #rivalsChanged(): void {
     const { api, watches } = this.#parts;
     const { standsAside } = watches.rivals;
@@ -279,9 +283,10 @@ export class Services {
   }
 
   /**
-   * Whether routers may read the model here. A member that is still catching up, or has just started and not yet asked for
-   * the commit index, would give a starting router an outdated model. But if no leader has been heard for a while, a voter
-   * answers with what it has, because a starting router needs controllers then too.
+   * Whether this controller serves the model to routers. A member that is still catching up, or has just started and
+   * not yet asked for the commit index, does not serve it, because a starting router would get an outdated model.
+   * However, if there has been no leader for a while, a voter serves the model that it has, because routers must be
+   * able to start during an outage too.
    */
   servesRouters(): boolean {
     const { state, storage, config } = this.#context;

@@ -21,11 +21,11 @@ import { Watches } from '../watch/index.js';
 import { Report } from './report.js';
 import { Services } from './services.js';
 
-/** Changes of the controller's state that its parts ask for, and wait for. */
+/** State transitions of the controller that its components can request and wait for. */
 export interface Lifecycle {
-  /** Blank controllers agreed on a plan for a new cluster. */
+  /** Starts the cluster whose plan the blank controllers have agreed on. */
   readonly begin: (plan: ClusterPlan) => Promise<void>;
-  /** A recovery begins on the stopped log, and ends. */
+  /** `pause` stops the member before a recovery, and `resume` starts it again afterwards. */
   readonly pause: () => void;
   readonly resume: (outcome: 'recovered' | 'as-before') => void;
 }
@@ -75,7 +75,10 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   return { ...parts, handlers };
 }
 
-/** Gives the member what it can learn only from statuses: priorities, and the speed of the other voters' disks. */
+/**
+ * Passes to the member the information that only statuses provide: the priorities, and the speed of the other voters'
+ * disks.
+ */
 function informMember(
   { nodeId, clock, storage }: Context,
   { watches, replica, services }: { watches: Watches; replica: LocalReplica; services: Services },

@@ -7,7 +7,9 @@ export const expositionType = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** `common`: labels of every sample, which name cluster and controller. */
+/**
+ * Formats all metrics. `common` holds the labels that every sample has, which identify the cluster and the controller.
+ */
 export function exposition(facts: Facts, common: Labels): string {
   return metrics.map((metric) => familyOf(metric, facts, labelText(common))).join('');
 }

@@ -1,4 +1,6 @@
-/** Facts about a controller at the moment of a scrape or probe. Metrics and health are made from them alone. */
+/**
+ * Facts about a controller at the moment of a scrape or probe. Metrics and health are derived only from these facts.
+ */
 import type { Health } from '../../../messaging/health/judge.js';
 import type { ApplyState } from '../../../messaging/rollout.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
@@ -16,14 +18,14 @@ export interface Queue {
 /** Facts that a controller knows about itself and does not publish in its status. */
 export interface ControllerFacts {
   readonly status: NodeStatus;
-  /** Null without Raft: blank, standalone, removed. */
+  /** Null if the controller does not run Raft, because it is blank, standalone or removed. */
   readonly raft: RaftStatus | null;
   readonly commit: Histogram | null;
   readonly sync: Histogram | null;
   readonly queues: ReplicaQueues | null;
   readonly api: {
     readonly queue: Queue;
-    /** By error code. */
+    /** Number of refused requests by error code. */
     readonly refused: Readonly<Record<string, number>>;
   };
   readonly transport: {
@@ -32,7 +34,7 @@ export interface ControllerFacts {
     /** Bytes on each lane that the server has not received yet. */
     readonly backlogBytes: Readonly<Record<string, number>>;
   };
-  /** Health of the cluster, judged from all statuses heard here. */
+  /** Health of the cluster, evaluated from all statuses that this controller has received. */
   readonly health: Health;
   readonly statusesUndecodable: number;
   readonly routers:
@@ -46,8 +48,8 @@ export interface ControllerFacts {
       }
     | undefined;
   /**
-   * Whether this controller serves routers: it has applied all committed entries at least once, or no other member is known
-   * to have more.
+   * Whether this controller serves routers. It does if it has applied all committed entries at least once, or if no
+   * other member is known to have more entries.
    */
   readonly servesRouters: boolean;
   readonly snapshots: { readonly written: number; readonly sentBytes: number };

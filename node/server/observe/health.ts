@@ -1,6 +1,7 @@
 /**
- * Liveness and readiness of a controller, as conditions in words. A controller is alive while its event loop runs, because a
- * restart can repair nothing else. It is ready when it can do its work now. Pure.
+ * Evaluates the liveness and readiness of a controller as a list of named conditions. A controller is alive as long as
+ * its event loop runs, because a hung event loop is the only fault that a restart can repair. It is ready when it can
+ * currently do its work. Pure.
  */
 
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
@@ -15,7 +16,10 @@ export interface Condition {
 
 export type Probe = 'livez' | 'readyz';
 
-/** All conditions, for the docs. The sentences about failures are made where the conditions are judged. */
+/**
+ * The meaning of each condition, for the docs. Failure messages are built by the functions that evaluate the
+ * conditions.
+ */
 export const conditionMeanings: Readonly<Record<Probe, Readonly<Record<string, string>>>> = {
   livez: { 'event-loop': 'the process answers, so its event loop turns' },
   readyz: {
@@ -102,7 +106,7 @@ function writesFailure({ health }: ControllerFacts): string | null {
   return `${health.sentence}${worst === undefined ? '' : `. ${worst.remedy}`}`;
 }
 
-/** The answer to a probe as text: one line for each condition, in the form of Kubernetes' own probes. */
+/** Formats the answer to a probe with one line for each condition, like the probes of Kubernetes' own components. */
 export function healthText(probe: Probe, conditions: readonly Condition[], isVerbose: boolean): string {
   const failing = conditions.filter(({ failure }) => failure !== null);
   if (failing.length === 0 && !isVerbose) return 'ok\n';

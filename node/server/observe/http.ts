@@ -7,7 +7,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { HttpWanted } from '../config.js';
 
-/** Answers requests for one path. If it throws, the answer is 500. */
+/** The response of a route. If the route throws, the response has status 500. */
 export interface HttpAnswer {
   readonly status: number;
   readonly type: string;
@@ -15,26 +15,33 @@ export interface HttpAnswer {
 }
 export type HttpRoutes = Readonly<Record<string, (query: URLSearchParams) => HttpAnswer>>;
 
-/** Default address: the first free port from here on, so that several controllers can share a machine. */
+/**
+ * By default, the server listens on the first free port from `defaultPort` up, so that several controllers can share a
+ * machine.
+ */
 export const defaultHost = '127.0.0.1';
 export const defaultPort = 4280;
 export const defaultPortsMax = 20;
 
-/** Enough for Prometheus, a second one, a probe and a person; further connections wait or are refused. */
+/**
+ * Maximum number of connections. It is enough for two Prometheus servers, a probe and a user. Further connections wait
+ * or are refused.
+ */
 export const connectionsMax = 64;
 const requestTimeoutMs = 5_000;
 const keepAliveMs = 65_000;
 const headerBytesMax = 8 * 1024;
 
 export interface HttpServer {
-  /** `127.0.0.1:4280`. */
+  /** The bound address, for example `127.0.0.1:4280`. */
   readonly address: string;
   close(): Promise<void>;
 }
 
 /**
- * Listens. Null where none of the default ports is free: that is for the log, and no reason not to start.
- * @throws QuorateError `address-in-use` or `invalid-config` where an address was given.
+ * Starts the HTTP server. Returns null if HTTP is off, or if none of the default ports is free, which the caller logs
+ * but which does not prevent the start.
+ * @throws QuorateError `address-in-use` or `invalid-config` if an explicit address cannot be used
  */
 export async function openHttp(wanted: HttpWanted, routes: HttpRoutes): Promise<HttpServer | null> {
   switch (wanted.type) {
@@ -71,7 +78,7 @@ function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpSer
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) => reject(asListenError(error, host, port)));
     server.listen(port, host, () => {
-      // A socket that fails later concerns only that socket.
+      // Ignore later errors, which affect only a single socket.
       server.on('error', () => undefined);
       resolve({ address: addressOf(server, host), close: () => close(server) });
     });

@@ -1,6 +1,6 @@
 /**
- * Health and metrics of a controller over HTTP, from before it has found a NATS server until it has stopped. Observation
- * never delays a write, and an error while reading is answered as a failure.
+ * Serves the health and metrics of a controller over HTTP, from before it has connected to NATS until it has stopped.
+ * Serving them never delays a write, and an error while reading them results in an error response.
  */
 import { supportedVersions } from '../../../messaging/protocol.js';
 import type { Clock } from '../../member/clock.js';
@@ -59,7 +59,7 @@ export class Observer {
     return this.#server?.address ?? null;
   }
 
-  /** Connects the observer to the controller, which exists from now on. */
+  /** Connects the observer to the controller, once the controller has been created. */
   observe(controller: () => ControllerFacts): void {
     this.#controller = controller;
   }

@@ -1,4 +1,4 @@
-/** Defines a metric, and the functions with which the tables beside this file read its value. */
+/** The type of a metric, and helpers with which the tables in this folder read its value. */
 import type { Histogram } from '../../member/histogram.js';
 import type { ControllerFacts, Facts } from './facts.js';
 
@@ -41,7 +41,7 @@ export const metricGroups = [
 ] as const;
 export type MetricGroup = (typeof metricGroups)[number];
 
-// ------------------------------------------------------------------------------------------------------------- in short
+// ----------------------------------------------------------------------------------- helpers for the tables of metrics
 
 export type Read<T> = (controller: ControllerFacts) => T;
 export type Raft = NonNullable<ControllerFacts['status']['raft']>;
@@ -54,19 +54,19 @@ export const of =
 export const ofRaft = (read: (raft: Raft) => number | null | readonly Sample[]) =>
   of(({ status }) => (status.raft === null ? null : read(status.raft)));
 
-/** A counter of the member, counted since it began. */
+/** Reads a counter from the controller's status. It counts since the member started. */
 export const counted = (name: string) => of(({ status }) => status.counters[name] ?? null);
 
 export const one = (isSo: boolean): number => (isSo ? 1 : 0);
 
-/** One sample for each name, with 1 for true and 0 for false, so that no series disappears. */
+/** Returns one sample for each value, with 1 if `holds` is true and 0 otherwise, so that no series disappears. */
 export const eachOf = (label: string, all: readonly string[], holds: (value: string) => boolean): readonly Sample[] =>
   all.map((value) => ({ labels: { [label]: value }, value: one(holds(value)) }));
 
 export const byLabel = (label: string, values: Readonly<Record<string, number>>): readonly Sample[] =>
   Object.entries(values).map(([name, value]) => ({ labels: { [label]: name }, value }));
 
-/** Samples about the other members, which only the leader has. */
+/** Returns one sample for each follower. Only the leader has these samples. */
 export const ofFollowers = (value: (follower: Raft['progress'][number]) => number | null) =>
   of(({ status }) =>
     (status.raft?.progress ?? [])

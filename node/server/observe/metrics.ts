@@ -1,6 +1,7 @@
 /**
- * Every metric as data: its description for Prometheus and docs/metrics.md, and the source of its value. Names follow the
- * conventions of Prometheus (base units last, `_total` on counters). A metric without a present value is left out.
+ * The table of all metrics. Each has a description for Prometheus and docs/metrics.md, and a function that reads its
+ * value. Names follow the Prometheus conventions (base units last, `_total` on counters). A metric that currently has
+ * no value is omitted.
  */
 import { processMetrics, storageMetrics } from './machine-metrics.js';
 import type { Metric } from './metric.js';

@@ -52,7 +52,7 @@ function openFiles(): number | null {
   }
 }
 
-/** Bytes that may still be written where `directory` is; null where the system does not say. */
+/** Returns the free bytes on the file system of `directory`, or null if they cannot be determined. */
 export function freeBytesOf(directory: string): number | null {
   try {
     const { bavail, bsize } = statfsSync(directory);

@@ -49,7 +49,10 @@ export const messageMetrics: readonly Metric[] = [
   },
 ];
 
-/** Counts all refused API requests, even if the request itself was valid: the codes tell them apart. */
+/**
+ * Counts rejected messages. All refused API requests are included, even valid ones; the error code in `reason`
+ * distinguishes them.
+ */
 function rejected({ transport, api, routers, statusesUndecodable }: ControllerFacts): readonly Sample[] {
   const counters = routers?.counters;
   const bySource: Readonly<Record<string, Readonly<Record<string, number>>>> = {
