@@ -1,14 +1,14 @@
 /**
- * Changes of membership as pure functions from one configuration to the next (dissertation, chapter 4). The core and the
- * state machine both use `applyConfChange` when an entry is applied, so that they always agree. An impossible change is
- * refused with a reason and has no effect.
+ * Membership changes, as pure functions from one configuration to the next (dissertation, chapter 4). The core and the
+ * state machine both call `applyConfChange` when an entry is applied, so they always agree. An invalid change is
+ * rejected with a reason, and has no effect.
  */
 import type { ConfChange, Configuration, Entry, HardState, MembershipChange, NodeId } from './types.js';
 
 export type ChangeRefusal =
   /** No voter would be left to elect a leader. */
   | 'no-voters-left'
-  /** Two majorities would not have to overlap; such a change needs a joint configuration. */
+  /** The old and the new majority might not overlap. Such a change needs a joint configuration. */
   | 'several-voters-changed'
   | 'already-joint'
   | 'not-joint'
@@ -38,8 +38,8 @@ export function initialConfiguration(voters: readonly NodeId[]): Configuration {
 }
 
 /**
- * The log that the first members store before their first start. Its entries add these members, so that later members learn
- * of them by replaying the log. The state machine starts blank, at applied index 0.
+ * Returns the log that the founding members store before their first start. Its entries add those members as voters, so
+ * that members that join later learn of them by replaying the log. The state machine starts blank, at applied index 0.
  */
 export function bootstrapLog(
   voters: readonly NodeId[],
@@ -61,7 +61,7 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** In either half. */
+/** Whether the id is a voter, in either half of a joint configuration. */
 export function isVoter(configuration: Configuration, id: NodeId): boolean {
   return configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
 }
@@ -76,7 +76,7 @@ export function votersOf(configuration: Configuration): readonly NodeId[] {
   return sorted(new Set([...configuration.voters, ...configuration.votersOutgoing]));
 }
 
-/** All members, which receive the log; sorted. */
+/** All voters and learners; sorted. */
 export function membersOf(configuration: Configuration): readonly NodeId[] {
   const { voters, votersOutgoing, learners } = configuration;
   return sorted(new Set([...voters, ...votersOutgoing, ...learners]));
@@ -86,18 +86,27 @@ export function generationOf({ generations }: Configuration, id: NodeId): number
   return generations?.find((each) => each.id === id)?.generation ?? 0;
 }
 
-/** Whether the configuration shows that this generation of the id was removed. It knows nothing about later generations. */
+/**
+ * Whether the configuration shows that this generation of the id was removed. False for a generation that is later than
+ * the configured one.
+ */
 export function isRemoved(configuration: Configuration, id: NodeId, generation: number): boolean {
   const configured = generationOf(configuration, id);
   return generation < configured || (generation === configured && configuration.removed.includes(id));
 }
 
-/** The generation of a blank directory that takes this id: the next one after a removal, otherwise the present one. */
+/**
+ * The generation for a blank directory that joins under this id: the next one if the id was removed, else the current
+ * one.
+ */
 export function generationToJoin(configuration: Configuration, id: NodeId): number {
   return generationOf(configuration, id) + (configuration.removed.includes(id) ? 1 : 0);
 }
 
-/** The configuration with this generation of the id. Without any readmission it has no list, as in earlier versions. */
+/**
+ * Returns the configuration with the id's generation set. If no id was ever readmitted, `generations` is omitted, as in
+ * earlier versions.
+ */
 export function withGeneration(configuration: Configuration, id: NodeId, generation: number): Configuration {
   const { generations: before = [], ...rest } = configuration;
   const generations = [...before.filter((each) => each.id !== id), { id, generation }]
@@ -106,7 +115,7 @@ export function withGeneration(configuration: Configuration, id: NodeId, generat
   return generations.length === 0 ? rest : { ...rest, generations };
 }
 
-/** The configuration after this entry has been applied. */
+/** Returns the configuration that results from the change, or the reason why the change is invalid. */
 export function applyConfChange(configuration: Configuration, change: ConfChange): ChangeOutcome {
   switch (change.transition) {
     case 'leave-joint':
@@ -124,8 +133,8 @@ export function applyConfChange(configuration: Configuration, change: ConfChange
 }
 
 /**
- * Changes the configuration in one step, without a joint one: at most one voter may be added or removed (section 4.1), and
- * any number of learners.
+ * Changes the configuration in one step, without joint consensus. The changes may add or remove at most one voter
+ * (section 4.1), and any number of learners.
  */
 export function changeSimply(configuration: Configuration, changes: readonly MembershipChange[]): ChangeOutcome {
   if (isJoint(configuration)) return { ok: false, reason: 'already-joint' };
@@ -138,7 +147,9 @@ export function changeSimply(configuration: Configuration, changes: readonly Mem
   return { ok: true, configuration: finish(draft, configuration, false) };
 }
 
-/** Section 4.3: from here on, old and new majority decide together. */
+/**
+ * Enters a joint configuration, in which decisions need a majority of both the old and the new voters (section 4.3).
+ */
 export function enterJoint(
   configuration: Configuration,
   changes: readonly MembershipChange[],
@@ -153,7 +164,10 @@ export function enterJoint(
   return { ok: true, configuration: finish(draft, configuration, autoLeave) };
 }
 
-/** Leaves the joint configuration: the new majority decides alone, and voters that were to become learners do so now. */
+/**
+ * Leaves the joint configuration: only the new voters count from here on, and the members in `learnersNext` become
+ * learners.
+ */
 export function leaveJoint(configuration: Configuration): ChangeOutcome {
   if (!isJoint(configuration)) return { ok: false, reason: 'not-joint' };
   const draft = draftOf(configuration);
@@ -219,7 +233,7 @@ function applyOne(draft: Draft, type: MembershipChange['type'], id: NodeId): voi
 function finish(draft: Draft, before: Configuration, autoLeave: boolean): Configuration {
   const stays = (id: NodeId) => draft.voters.has(id) || draft.votersOutgoing.has(id) || draft.learners.has(id);
   const gone = membersOf(before).filter((id) => !stays(id));
-  // An id that the same change takes out again has not returned.
+  // An id that is readmitted and removed again by the same change does not get a new generation.
   const returned = before.removed.filter(stays);
   const removed = [...before.removed.filter((id) => !stays(id)), ...gone];
   const after: Configuration = {
@@ -239,7 +253,7 @@ function symmetricDifference(before: readonly NodeId[], after: ReadonlySet<NodeI
   return before.length - kept + (after.size - kept);
 }
 
-/** By code unit, not by locale: every member must order alike. */
+/** Sorts by code unit and not by locale, so that every member gets the same order. */
 function sorted(ids: Iterable<NodeId>): readonly NodeId[] {
   return [...ids].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 }

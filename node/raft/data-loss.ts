@@ -1,13 +1,17 @@
 /**
- * Detects and repairs a member that lost part of its past: its disk is an older copy or was emptied, or two processes run
- * from it. Each member records the newest incarnation and the last promise of every other member, and sends that record with
- * heartbeats and votes. A member that hears of a promise beyond its own disk is *recovering*: its required log end is unknown
- * (`unknownLogEnd`), so it neither votes nor acknowledges.
+ * Detects and repairs data loss on a member: its disk is an older copy or was wiped, or two processes run from the same
+ * data.
  *
- * The required log end becomes known in one of two ways, and the member then catches up to it (docs/raft.md has the argument):
- * - A leader commits a new entry without that member. A log with this entry holds everything that was ever acknowledged, and
- *   forgotten votes can no longer elect a leader.
- * - Without a leader, all other members report the ends of their logs. The most up-to-date one covers the lost entries.
+ * Each member records the newest incarnation and the last *promise* (vote or acknowledgement) of every other member,
+ * and sends these records with heartbeats and votes. A member that learns of a promise of its own that its disk does
+ * not cover is *recovering*: its required log end is unknown (`unknownLogEnd`), so it neither votes nor acknowledges
+ * entries.
+ *
+ * The member learns its required log end in one of two ways, and then catches up to it (docs/raft.md explains why this
+ * is safe):
+ * - A leader commits a new entry without that member. A log with this entry contains everything that was ever
+ *   acknowledged, and forgotten votes can no longer elect a leader.
+ * - Without a leader, all other members report the ends of their logs. The most up-to-date log covers the lost entries.
  */
 import { isRemoved, isVoter, membersOf } from './configuration.js';
 import { knownGeneration, noteGeneration } from './generations.js';
@@ -23,8 +27,8 @@ export function lastPromising({ life: incarnation, before, isSilent }: KnownPast
 }
 
 /**
- * Records the sender's incarnation and promise. Returns false for a message of an earlier incarnation, whose acknowledgements may be lost
- * and must not count.
+ * Records the sender's incarnation and promise. Returns false if the message is from an earlier incarnation, whose
+ * acknowledgements must not count because the entries may be lost.
  */
 export function noteSpeaker(s: MemberState, message: Message): boolean {
   const { from: id, incarnation } = message;
@@ -35,8 +39,9 @@ export function noteSpeaker(s: MemberState, message: Message): boolean {
 }
 
 /**
- * Merges a record into the known one. An incarnation without promises does not replace the last incarnation with promises, because a member
- * that went back may start several times before it finds out.
+ * Merges a record into the known record of that member. The last incarnation that made a promise is kept even if newer
+ * incarnations made none, because a member whose disk was rolled back may restart several times before it detects the
+ * loss.
  */
 function remember(s: MemberState, past: KnownPast): void {
   const known = s.pasts.get(past.id) ?? nothingOf(past.id);
@@ -55,15 +60,16 @@ function remember(s: MemberState, past: KnownPast): void {
 }
 
 /**
- * Asks all other members for their records. The question is a pre-vote, which raises no term and also reports the end of
- * this log. A member asks at its start, and again whenever it has no leader and may not campaign. It acknowledges nothing to
- * a member that has not answered, and votes only after all voters have answered or an election timeout has passed.
+ * Asks all other members for their records. The request is a pre-vote, which raises no term and also reports the end of
+ * this member's log. A member asks when it starts, and again whenever it has no leader and may not campaign. It
+ * acknowledges nothing to a member that has not replied, and votes only after all voters have replied or an election
+ * timeout has passed.
  */
 export function askPasts(s: MemberState): void {
   if (s.incarnation === undefined || s.removed) return;
   const { lastIndex, lastTerm, commit } = s.log;
   const hint = { lastIndex, lastTerm, commit, commitTerm: s.log.term(commit) ?? 0, ...pastsOf(s) };
-  // A blank member cannot yet tell its cluster's members from those of the cluster before a recovery.
+  // A blank member cannot yet distinguish the current members from those of the cluster before a recovery.
   if (s.configuration.voters.length === 0) return;
   for (const to of othersHeardOf(s)) s.send({ type: 'preVote', to, term: s.term + 1, ...hint });
 }
@@ -78,7 +84,7 @@ export function knowsItsPast(s: MemberState): boolean {
   return s.configuration.voters.length > 0 && s.otherVoters.every((id) => mayPromiseTo(s, id));
 }
 
-/** Takes the sender's records of promises, and compares the record of this member with its disk. */
+/** Merges the sender's records of promises, and compares the sender's record of this member with the local disk. */
 export function hearPasts(s: MemberState, message: Message): void {
   const { type, from } = message;
   if (s.incarnation === undefined) return;
@@ -93,7 +99,7 @@ export function hearPasts(s: MemberState, message: Message): void {
     else remember(s, past);
   }
   if (type === 'preVote') noteEnd(s, message);
-  // A commit index beyond this log also proves a loss, and leaders of every version send one.
+  // A commit index beyond the end of this log also proves data loss. Leaders of every version send a commit index.
   if (type === 'heartbeat' && message.commit > Math.max(s.log.lastIndex, s.requiredLogEnd?.index ?? 0))
     startRecovering(s);
 }
@@ -110,14 +116,15 @@ function compareWithOwn(s: MemberState, past: KnownPast): void {
 }
 
 /**
- * Collects the ends of the others' logs, in two rounds. After the first, none of them still leads a term in which a
- * forgotten acknowledgement could count. Some may have stored an entry since they answered, so all are asked again in a new
- * term, and the most up-to-date end becomes the required log end. An answer's record of this member proves which round it belongs to.
+ * Records the log end that another member reports in a pre-vote. The ends are collected in two rounds. After the first
+ * round, no other member still leads a term in which a forgotten acknowledgement could count. But a member may have
+ * stored an entry since it replied, so all are asked again in a new term. The most up-to-date end of the second round
+ * becomes the required log end. The sender's record of this member shows which round a reply belongs to.
  */
 function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }: PreVote): void {
   const known = pasts.find(({ id, life }) => id === s.id && life === s.incarnation);
   if (known === undefined || known.term < s.askedAgainIn) return;
-  // An emptied member does not know the others, so only a leader can name its required log end.
+  // A wiped member does not know the other members, so only a leader can determine its required log end.
   if (!s.isRecovering || s.leader !== undefined || !isVoter(s.configuration, s.id)) return;
   s.ends.set(from, { term: term - 1, last: { term: lastTerm, index: lastIndex } });
   if (missingEnds(s).length > 0) return;
@@ -139,7 +146,10 @@ function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }
   requireLogEnd(s, last);
 }
 
-/** Members without whose answer this recovering member cannot vote again; none while a leader can name its required log end. */
+/**
+ * The members that must still report their log end before this recovering member can vote again. Empty if there is a
+ * leader, which can determine the required log end instead.
+ */
 export function awaitedEnds(s: MemberState): readonly NodeId[] {
   return s.isRecovering && s.leader === undefined ? missingEnds(s) : [];
 }
@@ -150,9 +160,10 @@ function missingEnds(s: MemberState): readonly NodeId[] {
 }
 
 /**
- * The other members in this member's configuration or in any record that it has heard. The configuration alone may be old or
- * empty after a start. A member is left out only when its removal is applied here: a removed leader may have committed
- * entries after its removal, with this member's acknowledgement and by the old configuration.
+ * The other members that appear in this member's configuration or in any record that it has received. The configuration
+ * alone may be outdated or empty after a start. A member is excluded only once its removal is applied locally, because
+ * a removed leader may have committed entries after its removal, under the old configuration and with this member's
+ * acknowledgement.
  */
 function othersHeardOf(s: MemberState): readonly NodeId[] {
   const { id: own, configuration, pasts } = s;
@@ -175,7 +186,9 @@ function startRecovering(s: MemberState): void {
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
 }
 
-/** The records to send. A leader adds its own durable position, because it counts that as an acknowledgement. */
+/**
+ * The records to send. A leader adds its own durable position, because it counts that position as an acknowledgement.
+ */
 export function pastsOf(s: MemberState): { readonly pasts?: readonly KnownPast[] } {
   const { incarnation, lead, standing, askedAgainIn } = s;
   if (incarnation === undefined) return {};
@@ -198,8 +211,9 @@ function nothingOf(id: NodeId): KnownPast {
 }
 
 /**
- * The records to store with the next write, at most once per election timeout. They are due at once with a new term and with
- * the first promise in it: the stored term alone does not show whether the member promised anything.
+ * Returns the records to store with the next write, at most once per election timeout. `isDue` overrides that limit. It
+ * is set for a new term and for the first promise in a term, because the stored term alone does not show whether the
+ * member promised anything.
  */
 export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] | undefined {
   if (s.incarnation === undefined || !(isDue || (s.pastsChanged && s.now >= s.pastsDueAt))) return undefined;
@@ -209,13 +223,16 @@ export function takePasts(s: MemberState, isDue: boolean): readonly KnownPast[] 
   return [...(pastsOf(s).pasts ?? []).filter(({ id }) => id !== s.id), own];
 }
 
-/** The required log end of a recovering follower, once the entry that names it is committed. */
+/** The required log end to send to a recovering follower, once the entry that was appended for it is committed. */
 export function owedBy({ log }: MemberState, { recovery }: Progress): Pick<Heartbeat, 'owed'> {
   const isCommitted = recovery !== undefined && log.commit >= recovery.index;
   return isCommitted ? { owed: { life: recovery.incarnation, index: recovery.index } } : {};
 }
 
-/** Takes the required log end that the leader names: an entry committed without this member, during this incarnation. */
+/**
+ * Adopts the required log end from the leader's heartbeat. It is an entry that was committed during this incarnation,
+ * without this member's acknowledgement.
+ */
 export function hearOwed(s: MemberState, { owed }: Heartbeat): void {
   if (s.isRecovering && owed !== undefined && owed.life === s.incarnation)
     requireLogEnd(s, { index: owed.index, term: s.term });

@@ -7,14 +7,16 @@ import { beginTerm } from './replication.js';
 import type { MemberState } from './state.js';
 import type { Index, NodeId, PreVote, PreVoteReply, Role, Term, Vote, VoteReply } from './types.js';
 
-/** An election waits for the candidate's sync, for a sync that the voter has begun before, and for the sync of the vote. */
+/**
+ * An election waits for three syncs: the candidate's, one that is already running on the voter, and that of the vote.
+ */
 const syncsPerElection = 3;
-/** A split vote is repeated at the usual pace; from the third term without a leader on, the wait doubles. */
+/** A split vote is retried after the normal timeout. From the third term without a leader onward, the wait doubles. */
 const termsBeforeBackoff = 2;
 
 /**
- * Election timeouts that a member waits in addition after it has yielded. It usually has the longest log, so it would otherwise
- * be elected again, and writes would stall again.
+ * The number of additional election timeouts that a member waits after it has yielded leadership. It usually has the
+ * longest log, so without the wait it would be elected again, and writes would stall again.
  */
 const yieldedPeriods = 8;
 
@@ -34,9 +36,13 @@ export function tickElection(s: MemberState): void {
 }
 
 /**
- * Additional time for an election that is under way. Without it, a member would begin the next term before slow disks have
- * stored the votes of this one, and no election would ever end. The backoff covers delays that nobody has reported. A negative
- * priority marks a slow disk: such a member lets the others begin an election, and as a leader it may pause for a checkpoint.
+ * Returns the ticks to add to the election timeout.
+ *
+ * An election in progress gets extra time. Otherwise a member would start the next term before slow disks have stored
+ * the votes of this term, and no election would ever finish. The backoff covers delays that no member has reported.
+ *
+ * At other times, only members with a slow disk (marked by a negative priority) cause a delay. A slow member waits so
+ * that the others campaign first, and the followers of a slow leader allow it to pause for a checkpoint.
  */
 function extraElectionTicks(s: MemberState): number {
   const { awaitsElection, leaderlessTerms, syncTicks, limits } = s;
@@ -49,11 +55,11 @@ function extraElectionTicks(s: MemberState): number {
   return Math.max(syncsPerElection * syncTicks, Math.min(backoffTicks, limits.electionBackoffTicksMax));
 }
 
-/** Begins with a pre-vote, so that a member that was cut off does not disturb a working cluster. */
+/** Starts an election with a pre-vote, so that a member that was partitioned does not disrupt a working cluster. */
 export function campaign(s: MemberState): void {
   if (s.role === 'leader' || !s.electable) return;
   s.becomePreCandidate();
-  // A pre-vote promises nothing, so the member's own counts without a write to disk.
+  // A pre-vote promises nothing, so the member's own pre-vote counts without a write to disk.
   s.votes.set(s.id, true);
   const { lastIndex, lastTerm } = s.log;
   const hint = { ...commitHint(s), ...pastsOf(s) };
@@ -61,7 +67,10 @@ export function campaign(s: MemberState): void {
   decidePreVote(s);
 }
 
-/** The real election. `transfer`: the leader asked for it, so its lease does not protect it. */
+/**
+ * Raises the term and requests votes. `transfer` means that the leader asked for this election, so its lease does not
+ * apply.
+ */
 function campaignForReal(s: MemberState, transfer: boolean): void {
   s.becomeCandidate();
   const { lastIndex, lastTerm } = s.log;
@@ -69,29 +78,31 @@ function campaignForReal(s: MemberState, transfer: boolean): void {
   for (const to of s.otherVoters) s.send({ type: 'vote', to, lastIndex, lastTerm, transfer, ...hint });
 }
 
-/** The leader wants us to take over (section 3.10): at once, without a pre-vote. */
+/** Handles the leader's request to take over (section 3.10) by campaigning immediately, without a pre-vote. */
 export function handleTimeoutNow(s: MemberState): void {
-  // A transfer skips the pre-vote, which would reveal a disk that went back: this member may have voted in that term.
+  // A transfer skips the pre-vote, which would reveal that this disk was rolled back. Require the others' records
+  // first, because this member may already have voted in the next term.
   if (s.role === 'leader' || !s.hasRoom || !knowsItsPast(s)) return;
   if (s.electable) campaignForReal(s, true);
-  // A removed leader hands over at once, probably before this member has applied the removal.
+  // A removed leader transfers leadership immediately, probably before this member has applied the removal.
   else s.campaignOwedIn = s.term;
 }
 
-/** Begins a postponed transfer, once the change of membership that blocked it is applied. */
+/** Starts the campaign of a postponed transfer, once the membership change that blocked it is applied. */
 export function campaignIfOwed(s: MemberState): void {
   if (s.campaignOwedIn === s.term && s.role === 'follower' && s.electable) campaignForReal(s, true);
 }
 
-/** Our vote for ourselves is durable. */
+/** Counts the candidate's vote for itself, once that vote is durable. */
 export function ownVotePersisted(s: MemberState): void {
   s.votes.set(s.id, true);
   decideVote(s);
 }
 
 /**
- * Sections 4.2.3 and 6.4.1: a member that heard its leader within the shortest election timeout ignores requests for votes,
- * and keeps its term. The leader ignores them too; it steps down by itself when it loses its quorum.
+ * Whether the leader's lease applies to this request (sections 4.2.3 and 6.4.1). A member that has heard from its
+ * leader within the minimum election timeout ignores vote requests, and keeps its term. The leader ignores them too,
+ * and relies on its quorum check to step down.
  */
 export function heldOffByLease(s: MemberState, message: PreVote | Vote): boolean {
   if (message.type === 'vote' && message.transfer) return false;
@@ -99,9 +110,9 @@ export function heldOffByLease(s: MemberState, message: PreVote | Vote): boolean
 }
 
 /**
- * Keeps a pre-vote until the lease ends; a message from the leader discards it. Followers time out within milliseconds of
- * each other, so the first candidate often finds the others' leases about to end, and would lose a whole election timeout. A
- * late answer is safe, because a pre-vote promises nothing.
+ * Holds a pre-vote request until the lease ends; a message from the leader discards it. Followers time out within
+ * milliseconds of each other, so the first candidate's request often arrives just before the others' leases end.
+ * Dropping it would cost a whole election timeout. A late reply is safe, because a pre-vote promises nothing.
  */
 export function holdPreVote(s: MemberState, message: PreVote): void {
   if (s.role === 'follower') s.heldPreVote = message;
@@ -114,18 +125,18 @@ function answerHeldPreVote(s: MemberState): void {
 }
 
 /**
- * Breaks the tie between simultaneous pre-candidates with equal logs, which would otherwise split the vote: the lower id
- * refuses the higher one. It does so for one heartbeat interval only, because a link may fail in one direction, and a member
- * that gets no answers must not block the other.
+ * Whether to reject a pre-vote in order to break a tie. Simultaneous pre-candidates with equal logs would split the
+ * vote, so the one with the lower id rejects the request of the other. It does so for one heartbeat interval only,
+ * because a link may fail in one direction, and a member that receives no replies must not block the other candidate.
  */
 function insists(s: MemberState, { from, lastIndex, lastTerm }: PreVote): boolean {
   const hopes = s.role === 'preCandidate' && s.electionElapsed < s.limits.heartbeatTicks;
   return hopes && s.id < from && lastIndex === s.log.lastIndex && lastTerm === s.log.lastTerm;
 }
 
-/** `message.term` is the term that the candidate would begin. */
+/** Handles a pre-vote request. `message.term` is the term that the candidate would start. */
 export function handlePreVote(s: MemberState, message: PreVote): void {
-  // A candidate that asks for our own term has missed its beginning.
+  // A candidate that asks for our current term has missed the start of that term, and is rejected.
   const granted =
     message.term > s.term &&
     holdsAllPromised(s, message) &&
@@ -142,14 +153,18 @@ function holdsAllPromised(s: MemberState, { lastIndex, lastTerm }: PreVote | Vot
   return !isLost && s.log.isUpToDate(lastIndex, lastTerm) && knowsItsPast(s);
 }
 
-/** A grant names the requested term, because the candidate is still in the previous one. */
+/**
+ * Replies to a pre-vote request. A grant carries the requested term, because the candidate is still in the previous
+ * term.
+ */
 export function answerPreVote(s: MemberState, { from: to, term }: PreVote, granted: boolean): void {
   s.send({ type: 'preVoteReply', to, granted, term: granted ? term : s.term, ...commitHint(s), ...pastsOf(s) });
 }
 
 /**
- * Figure 2, RequestVote, receiver 2: one vote for each term, and only for a log that holds all that is committed. Learners
- * and members that the own configuration does not know answer too: their configuration may be the one that is behind.
+ * Handles a vote request (figure 2, RequestVote, receiver rule 2). A member votes once per term, and only for a
+ * candidate whose log contains all committed entries. Learners, and members that are missing from their own
+ * configuration, vote too, because their configuration may be outdated.
  */
 export function handleVote(s: MemberState, message: Vote): void {
   const free = s.vote === message.from || (s.vote === '' && s.leader === undefined);
@@ -173,8 +188,8 @@ function commitHint({ log }: MemberState): { readonly commit: Index; readonly co
 }
 
 /**
- * Takes a higher commit index from a vote message, if our log holds that entry. A leader that removed itself may be the only
- * member that knows of the commit, and the cluster would otherwise stop for ever.
+ * Adopts a higher commit index from an election message, if the local log contains that entry. A leader that removed
+ * itself may be the only member that knows of the commit, and without this the cluster would be stuck forever.
  */
 export function learnCommit(
   s: MemberState,
@@ -182,13 +197,13 @@ export function learnCommit(
 ): void {
   if (s.lead || commit <= s.log.commit || !s.log.matches(commit, commitTerm)) return;
   s.log.commitTo(commit);
-  // The committed entries may change the membership, so that this campaign counts the wrong voters.
+  // If the newly committed entries change the membership, this campaign would count the wrong voters.
   if (s.role !== 'follower' && !s.electable) s.becomeFollower(s.term, undefined);
 }
 
 export function handlePreVoteReply(s: MemberState, message: PreVoteReply): void {
   if (s.role !== 'preCandidate') return;
-  // An answer to an earlier campaign counts for nothing.
+  // Ignore a grant for an earlier campaign.
   if (message.granted && message.term !== s.term + 1) return;
   learnCommit(s, message);
   if (!isCampaigning(s, 'preCandidate') || !countsForQuorum(s, message)) return;
@@ -204,7 +219,7 @@ export function handleVoteReply(s: MemberState, message: VoteReply): void {
   decideVote(s);
 }
 
-/** Reads the role again, because `learnCommit` may have ended the campaign. */
+/** Whether the member still has this role. `learnCommit` may have ended the campaign since the last check. */
 function isCampaigning(s: MemberState, as: Role): boolean {
   return s.role === as;
 }

@@ -9,7 +9,7 @@ import { adoptConfiguration } from './membership.js';
 import type { MemberState } from './state.js';
 import type { Append, Entry, Heartbeat, Index, NodeId, SnapshotMeta, SnapshotOffer } from './types.js';
 
-/** Accepts the leader of our term: a candidate steps down, and the election timer starts again. */
+/** Accepts the leader of the current term: a candidate steps down, and the election timer is reset. */
 export function followLeader(s: MemberState, leader: NodeId): void {
   if (s.role !== 'follower') s.becomeFollower(s.term, leader);
   s.setLeader(leader);
@@ -21,7 +21,8 @@ export function handleAppend(s: MemberState, message: Append): void {
   const { log } = s;
   const { from: to, prevIndex, prevTerm } = message;
   const entries = storable(s, message);
-  // Drop the append; the leader repeats it until the disk has room.
+  // If the disk is full, drop the append: the leader retries until there is room. Also drop it if it contradicts a
+  // committed entry.
   if (entries === undefined || contradictsCommitted(s, message)) return;
   if (prevIndex < log.commit) {
     acceptPastCommit(s, { ...message, entries });
@@ -35,14 +36,16 @@ export function handleAppend(s: MemberState, message: Append): void {
   }
   const hintIndex = log.lastNotAfter(Math.min(prevIndex, log.lastIndex), prevTerm);
   const hintTerm = log.term(hintIndex) ?? 0;
-  // Index 0 reports lost entries. The leader would ignore a plain rejection of entries that were acknowledged before.
+  // Index 0 signals lost entries. The leader would ignore a normal rejection of entries that this member had
+  // acknowledged.
   const index = s.requiredLogEnd === undefined ? prevIndex : 0;
   s.send({ type: 'appendReply', to, rejected: true, index, hintIndex, hintTerm });
 }
 
 /**
- * The entries of an append that this member can store. With a full log it takes no new entry. If only the model is full, it
- * takes entries up to the first one of a new leader's term, because that leader answers no reads until it is committed.
+ * Returns the entries of an append that this member can store, or undefined to drop the append. If the log cannot be
+ * written, no new entry is accepted. If only the model cannot be written, entries are accepted up to and including the
+ * first entry of a new leader's term, because that leader cannot serve reads until that entry is committed.
  */
 function storable(s: MemberState, message: Append): readonly Entry[] | undefined {
   const { entries, term } = message;
@@ -57,9 +60,10 @@ function holdsAll({ log }: MemberState, { prevIndex, prevTerm, entries }: Append
 }
 
 /**
- * Whether the leader has another entry at an index that is committed here. That happens only after another member voted on a
- * disk that was rolled back. This member may then hold the only copy of acknowledged writes, so it neither stores nor
- * acknowledges such an append. It keeps running, so that the leader can report it and its model can be saved.
+ * Whether the leader has a different entry at an index that is committed on this member. That happens only after
+ * another member voted with a disk that was rolled back. This member may then have the only copy of acknowledged
+ * writes, so it neither stores nor acknowledges such an append. It keeps running, so that the leader can report the
+ * conflict and this member's model can be saved.
  */
 function contradictsCommitted({ log }: MemberState, { prevIndex, prevTerm, entries }: Append): boolean {
   if (prevIndex >= log.commit) return false;
@@ -87,7 +91,7 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
   else heartbeatWithLostEntries(s, message);
   const full = s.hasRoom ? undefined : true;
   const isRecovering = s.isRecovering ? true : undefined;
-  // A member that has forgotten its votes cannot confirm that this leader still leads.
+  // A recovering member has forgotten its votes, so it cannot confirm that the sender is still the leader.
   const confirmed = isRecovering ? undefined : readContext;
   s.send({
     type: 'heartbeatReply',
@@ -99,8 +103,8 @@ export function handleHeartbeat(s: MemberState, message: Heartbeat): void {
 }
 
 /**
- * Tells the leader that acknowledged entries were lost, so that it sends them again. The heartbeat's commit index is not
- * taken, because the entries here may come from an earlier leader.
+ * Handles a heartbeat on a member that has lost entries. It reports the loss, so that the leader sends the entries
+ * again. The heartbeat's commit index is not adopted, because the local entries may come from an earlier leader.
  */
 function heartbeatWithLostEntries(s: MemberState, { from: to, commit }: Heartbeat): void {
   const { lastIndex: hintIndex, lastTerm: hintTerm } = s.log;
@@ -108,7 +112,10 @@ function heartbeatWithLostEntries(s: MemberState, { from: to, commit }: Heartbea
   s.checkRequiredLogEnd();
 }
 
-/** The leader has compacted the entries that we need. The caller fetches the snapshot, and then calls `installSnapshot`. */
+/**
+ * Handles the leader's notice that the entries this member needs are compacted. The driver fetches the snapshot, and
+ * then calls `installSnapshot`.
+ */
 export function handleSnapshotOffer(s: MemberState, message: SnapshotOffer): void {
   if (message.index <= s.log.commit) {
     accept(s, message.from, s.log.commit);
@@ -119,8 +126,9 @@ export function handleSnapshotOffer(s: MemberState, message: SnapshotOffer): voi
 }
 
 /**
- * Installs a staged snapshot. It holds only committed state, so it is valid under any leader. Returns false if it is older
- * than the commit index, or if the log already holds its last entry.
+ * Installs a staged snapshot. A snapshot contains only committed state, so it is valid under any leader. Returns false
+ * if the snapshot is not ahead of the commit index, if the log already contains its last entry, or if this member is
+ * the leader or has a full disk.
  */
 export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
   const { log } = s;
@@ -132,10 +140,10 @@ export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
   }
   // The snapshot may be of a later term, and the log must not be ahead of the member's term.
   if (meta.term > s.term) s.becomeFollower(meta.term, undefined);
-  // A running campaign advertised the log that is being replaced.
+  // End a running campaign, because its vote requests describe the log that is being replaced.
   if (s.role !== 'follower') s.becomeFollower(s.term, undefined);
   log.restore(meta);
-  // Changes that were handed out before are part of the snapshot.
+  // The snapshot already includes the membership changes that were handed to the driver.
   s.handedChanges.length = 0;
   adoptConfiguration(s, meta.configuration, meta.index);
   if (s.leader !== undefined) accept(s, s.leader, meta.index);
@@ -143,8 +151,8 @@ export function installSnapshot(s: MemberState, meta: SnapshotMeta): boolean {
 }
 
 /**
- * Acknowledges entries up to `index`. A recovering member must promise nothing, so it sends a rejection with a hint instead: a
- * leader of any version then sends the next entries, and counts none as acknowledged.
+ * Acknowledges the entries up to `index`. A recovering member must not promise anything, so it sends a rejection with a
+ * hint instead. A leader of any version then sends the next entries, without counting any as acknowledged.
  */
 function accept(s: MemberState, to: NodeId, index: Index): void {
   s.checkRequiredLogEnd();

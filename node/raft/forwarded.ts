@@ -1,6 +1,6 @@
 /**
- * Proposals and reads that this member has forwarded to the leader and that have no answer yet. Each ends exactly once: with
- * the answer, or as unknown when the leader changes or stays silent for too long.
+ * Tracks the proposals and reads that this member has forwarded to the leader and that have no reply yet. Each gets
+ * exactly one result: the reply, or `unknown` if the leader changes or does not reply in time.
  */
 import type { NodeId, ProposalResult, RaftLimits, ReadResult } from './types.js';
 
@@ -25,14 +25,17 @@ export class Forwarded {
   #sequence = 0;
   #now = 0;
 
-  /** Names on the wire differ after each start, so that a late answer to an earlier incarnation does not match. */
+  /**
+   * Ids on the wire get a random prefix at each start, so that a late reply to an earlier incarnation matches no
+   * request.
+   */
   constructor(id: NodeId, random: () => number, limits: RaftLimits) {
     const incarnation = () => Math.floor(random() * 2 ** 32).toString(36);
     this.#prefix = `${id}.${incarnation()}${incarnation()}`;
     this.#limits = limits;
   }
 
-  /** Returns the name on the wire, or undefined if too many proposals wait. */
+  /** Registers a proposal, and returns its id on the wire. Undefined if too many proposals are pending. */
   addProposal(proposalId: string): string | undefined {
     if (this.#proposals.size >= this.#limits.forwardedProposalsMax) return undefined;
     const name = this.#name();
@@ -40,14 +43,16 @@ export class Forwarded {
     return name;
   }
 
-  /** Returns the caller's id for an answered proposal; undefined if none waits under this name. */
+  /**
+   * Removes the proposal with this id on the wire, and returns the caller's id for it. Undefined if it is not pending.
+   */
   takeProposal(name: string): string | undefined {
     const pending = this.#proposals.get(name);
     this.#proposals.delete(name);
     return pending?.what;
   }
 
-  /** Returns false if too many reads wait. The read is sent with the next batch. */
+  /** Queues a read for the next batch. Returns false if too many reads are pending. */
   addRead(requestId: string): boolean {
     if (this.#readCount >= this.#limits.pendingReadsMax) return false;
     this.#readCount++;
@@ -79,7 +84,7 @@ export class Forwarded {
   tick(): { readonly proposals: ProposalResult[]; readonly reads: ReadResult[] } {
     this.#now++;
     const lost = { proposals: [] as ProposalResult[], reads: [] as ReadResult[] };
-    // Oldest first, as a Map keeps the order, so the first that has not expired ends the search.
+    // A Map iterates in insertion order, so the search can stop at the first request that has not expired.
     for (const [name, { what, expires }] of this.#proposals) {
       if (expires > this.#now) break;
       this.#proposals.delete(name);

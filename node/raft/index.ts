@@ -1,35 +1,38 @@
 /**
- * The Raft core: a pure, synchronous state machine that keeps the log identical on all members. It gives the guarantees of
- * the Raft dissertation (Ongaro 2014), and needs a driver that supplies ticks, messages and a disk. The core never waits,
- * reads no clock, does no I/O, and takes random numbers only from the function in its options.
+ * The Raft core: a pure, synchronous state machine that keeps the log identical on all members. It gives the guarantees
+ * of the Raft dissertation (Ongaro 2014), and needs a driver that supplies ticks, messages and a disk. The core never
+ * blocks, reads no clock, does no I/O, and gets random numbers only from the function in its options.
  *
- * ## What goes in
- * `step(message)`, `tick()`, `propose`, `proposeConfChange`, `readIndex`, `transferLeadership`, `installSnapshot`, and the
- * reports `reportUnreachable`, `reportSnapshot`, `persisted`, `applied`.
+ * ## Input
+ * `step(message)`, `tick()`, `propose`, `proposeConfChange`, `readIndex`, `transferLeadership`, `installSnapshot`, and
+ * the reports `reportUnreachable`, `reportSnapshot`, `persisted`, `applied`.
  *
- * ## What comes out
- * `ready()` gives one `Ready` at a time. The driver does, in this order:
- *  1. sends `messages` (they promise nothing, so the leader can send its appends before its own write);
- *  2. stores, in one transaction: `snapshot` (whole, in place of log and state machine), then `entries` (deleting whatever
- *     the store holds at or after the first of them), then `hardState`; with a sync when `mustSync`, without need for one
- *     otherwise (the core learns a lost commit index again, so the driver may even leave a Ready that holds only a
- *     `hardState` and has `mustSync === false` to the next write);
- *  3. calls `persisted(ready)`;
- *  4. sends `messagesAfterPersist` (votes and answers to appends, which promise that something is stored);
- *  5. applies `committedEntries` in order, each together with its index (and, for `configuration`, the configuration it
- *     leads to: `applyConfChange`) in one transaction of the state machine, and calls `applied(index)`.
- * Readies may overlap: the driver may take the next one and send its `messages` while it writes an earlier one. But it must
- * store, acknowledge and apply Readies in the order in which the core gave them.
- * A configuration takes effect in the core when `applied` passes its entry.
+ * ## Output
+ * `ready()` returns one `Ready` at a time. The driver handles it in this order:
+ *  1. Send `messages`. They do not claim that anything is stored, so the leader can send appends before its own write.
+ *  2. In one transaction, store `snapshot` (which replaces the log and the state machine), then `entries` (deleting any
+ *     stored entries from the first of their indexes onward), then `hardState`. Sync if `mustSync` is set. If it is not
+ *     set and the Ready has only a `hardState`, the write may be deferred to the next one, because the core learns a
+ *     lost commit index again.
+ *  3. Call `persisted(ready)`.
+ *  4. Send `messagesAfterPersist`. These are votes and replies to appends, which claim that something is stored.
+ *  5. Apply `committedEntries` in order, and call `applied(index)`. The state machine must store each entry's effect
+ *     and its index in one transaction. For a `configuration` entry, that includes the result of `applyConfChange`.
+ *
+ * Readies may overlap: the driver may get the next one and send its `messages` while it is still writing an earlier
+ * one. But it must store, acknowledge and apply Readies in the order in which the core returned them.
+ *
+ * A new configuration takes effect in the core when `applied` is called with the index of its entry or a later one.
  *
  * ## Outcome of a proposal
- * A proposal is refused (a value with a code) or accepted at `{ term, index }`. An accepted proposal is committed when the
- * entry applied at that index has that term, and lost for good when it has another term. If a snapshot replaces that part of
- * the log, the outcome is unknown. A forwarded proposal ends in `proposalResults` as accepted, refused, or unknown.
+ * A proposal is either rejected, with a `Refusal` that has a code, or accepted at `{ term, index }`. An accepted
+ * proposal is committed if the entry applied at that index has that term, and is lost for good if the entry has another
+ * term. If a snapshot replaces that part of the log, the outcome is unknown. The result of a forwarded proposal appears
+ * in `proposalResults`, as accepted, rejected or unknown.
  *
  * ## The first start
- * The founder of a cluster stores the result of `bootstrapLog`, with a blank state machine, and starts. Every other member
- * starts with an empty log and `emptyConfiguration`, and joins by a change of membership.
+ * The founder of a cluster stores the result of `bootstrapLog`, and starts with a blank state machine. Every other
+ * member starts with an empty log and `emptyConfiguration`, and joins through a membership change.
  *
  * ## After a restart
  * Pass the stored hard state and log, and the applied index and configuration of the state machine.

@@ -1,11 +1,13 @@
-/** The window of unanswered appends to one follower, bounded in messages and in bytes. */
+/** The window of unacknowledged appends to one follower, limited in both messages and bytes. */
 import { invariant } from './invariant.js';
 import type { Index } from './types.js';
 
 export class Inflights {
   readonly #messagesMax: number;
   readonly #bytesMax: number;
-  /** A ring: the last index and the bytes of each message, oldest at `#start`. It grows up to `#messagesMax`. */
+  /**
+   * A ring buffer with the last index and the size of each message, oldest at `#start`. It grows up to `#messagesMax`.
+   */
   readonly #lastIndexes: number[] = [];
   readonly #sizes: number[] = [];
   #start = 0;
@@ -25,12 +27,15 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** Whether the window is full. One message may exceed the limit on bytes, or a large entry could never be sent at all. */
+  /**
+   * Whether the window is full. The last message may exceed the byte limit; otherwise a large entry could never be
+   * sent.
+   */
   get full(): boolean {
     return this.#count >= this.#messagesMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** A message whose last entry is `lastIndex` has been sent; indexes come in rising order. */
+  /** Records a sent append whose last entry is `lastIndex`. Indexes must be added in increasing order. */
   add(lastIndex: Index, bytes: number): void {
     invariant(!this.full, 'an append was sent beyond the window');
     const at = this.#position(this.#count);
@@ -40,7 +45,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` has been answered. */
+  /** Frees the appends that are acknowledged up to `index`. */
   freeUpTo(index: Index): void {
     while (this.#count > 0 && (this.#lastIndexes[this.#start] as number) <= index) {
       this.#bytes -= this.#sizes[this.#start] as number;

@@ -1,9 +1,11 @@
-/** An invariant of the core is broken. Later messages of this member could be wrong, so it must stop. */
+/**
+ * Thrown when an invariant of the core is violated. The member must stop, because its later messages could be wrong.
+ */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
 }
 
-/** Assertions stay on in production. `text` may be a function where building it costs something. */
+/** Asserts the condition, also in production. Pass a function as `text` if the message is expensive to build. */
 export function invariant(condition: boolean, text: string | (() => string)): asserts condition {
   if (!condition) throw new InvariantViolation(typeof text === 'string' ? text : text());
 }

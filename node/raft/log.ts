@@ -1,6 +1,7 @@
 /**
- * The log of the core: entries on disk (read through `LogStore`), entries that are being written, and newer ones, as one
- * sequence. A tail of entries stays in memory after it is durable, so that sending and applying seldom read the disk.
+ * The log of the core. It presents the entries on disk (read through `LogStore`), the entries that are being written,
+ * and newer ones as one sequence. A tail of entries stays in memory after it is durable, so that sending and applying
+ * rarely read the disk. "Handed" entries have been passed to the driver in a Ready.
  *
  *     compacted | durable, in the store only | tail: durable | handed to be written | not handed yet
  *               ^ firstIndex                 ^ tailStart     ^ stable               ^ handed       ^ lastIndex
@@ -8,7 +9,10 @@
 import { invariant } from './invariant.js';
 import type { Entry, Index, LogStore, SnapshotMeta, Term } from './types.js';
 
-/** Approximate size of an entry on the wire and in memory beside its data. It also bounds floods of empty entries. */
+/**
+ * Approximate size of an entry without its data, on the wire and in memory. Counting it makes the byte limits apply to
+ * a flood of empty entries too.
+ */
 const entryOverheadBytes = 32;
 
 export function entryBytes(entry: Entry): number {
@@ -36,16 +40,16 @@ export class RaftLog {
   #tailStart: Index;
   #tailBytes = 0;
   #last: Index;
-  /** Term of the last entry when it was appended or opened, which needs no read. */
+  /** Term of the last entry, cached when the entry is appended or the log is opened. */
   #lastTermSeen: Term;
   #handed: Index;
   #stable: Index;
   #snapshot: SnapshotMeta | undefined;
   #snapshotHanded = false;
-  /** At most one for each Ready that is not persisted yet. */
+  /** The writes in progress: at most one for each Ready that is not persisted yet. */
   readonly #writes: Write[] = [];
   #commit: Index;
-  /** Handed to be applied. */
+  /** The last index that was handed to the driver to be applied. */
   #applying: Index;
   #applied: Index;
 
@@ -93,7 +97,10 @@ export class RaftLog {
     return term;
   }
 
-  /** The last term for observers. Does not fail if the entry has been damaged since. */
+  /**
+   * The cached term of the last entry, for the status. Unlike `lastTerm`, it does not throw if the stored entry is
+   * damaged.
+   */
   get lastTermSeen(): Term {
     return this.#lastTermSeen;
   }
@@ -102,7 +109,7 @@ export class RaftLog {
     return this.#snapshot ? this.#snapshot.index + 1 : this.#store.firstIndex();
   }
 
-  /** A snapshot is being installed. */
+  /** Whether a snapshot is being installed. */
   get restoring(): boolean {
     return this.#snapshot !== undefined;
   }
@@ -115,19 +122,25 @@ export class RaftLog {
     return this.#store.term(index);
   }
 
-  /** Whether the log holds an entry of this index and term, and so everything before it (the Log Matching Property). */
+  /**
+   * Whether the log has an entry with this index and term. If so, all earlier entries match too (Log Matching
+   * Property).
+   */
   matches(index: Index, term: Term): boolean {
     return this.term(index) === term;
   }
 
-  /** Section 3.6.1: a candidate's log is good enough if its last term is later, or the same and it is not shorter. */
+  /**
+   * Whether a candidate's log is at least as up to date as this log: its last term is later, or it has the same last
+   * term and is not shorter (section 3.6.1).
+   */
   isUpToDate(lastIndex: Index, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#last);
   }
 
   /**
-   * Entries in [low, high), at least one, then as many as fit. Undefined when `low` is compacted away. May end early where
-   * memory and store meet.
+   * Returns the entries in [low, high) that fit into `bytesMax`, but at least one entry. Undefined if `low` is
+   * compacted. The result may end early, at the boundary between the store and the in-memory tail.
    */
   entries(low: Index, high: Index, bytesMax: number): readonly Entry[] | undefined {
     if (low >= high) return [];
@@ -152,7 +165,10 @@ export class RaftLog {
     return this.#tail.slice(from, to);
   }
 
-  /** The largest index up to `index` whose term is not later than `term`; terms never fall, so it can be searched for. */
+  /**
+   * Returns the largest index up to `index` whose term is at most `term`. Terms never decrease, so a binary search
+   * finds it.
+   */
   lastNotAfter(index: Index, term: Term): Index {
     let low = this.firstIndex - 1;
     let high = Math.min(index, this.#last);
@@ -176,7 +192,7 @@ export class RaftLog {
     return sum;
   }
 
-  /** Whether a change of membership stands in (from, to]. */
+  /** Whether there is a configuration entry in (from, to]. */
   hasConfigurationBetween(from: Index, to: Index): boolean {
     let found = false;
     this.#scan(from, to, (entry) => {
@@ -186,7 +202,10 @@ export class RaftLog {
     return found;
   }
 
-  /** Appends entries and drops conflicting ones, which must never be committed. */
+  /**
+   * Appends entries, replacing any existing entries from the first of these indexes onward. Those must not be
+   * committed.
+   */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (!first) return;
@@ -204,7 +223,10 @@ export class RaftLog {
     this.#lastTermSeen = entries.at(-1)?.term ?? first.term;
   }
 
-  /** Figure 2, AppendEntries, receiver 2 to 4. Undefined if the previous entry does not match. */
+  /**
+   * Appends the leader's entries (figure 2, AppendEntries, receiver rules 2 to 4), and returns the index of the last
+   * one. Undefined if the previous entry does not match.
+   */
   maybeAppend(prevIndex: Index, prevTerm: Term, entries: readonly Entry[]): Index | undefined {
     if (!this.matches(prevIndex, prevTerm)) return undefined;
     const lastNew = prevIndex + entries.length;
@@ -229,7 +251,7 @@ export class RaftLog {
     return true;
   }
 
-  /** Replaces everything by a snapshot that is to be installed. */
+  /** Replaces the whole log with a snapshot, which the next Ready hands to the driver to install. */
   restore(snapshot: SnapshotMeta): void {
     invariant(snapshot.index > this.#commit, 'a snapshot would take back what is committed');
     this.#stable = Math.min(this.#stable, this.#commit);
@@ -261,7 +283,7 @@ export class RaftLog {
     return { entries, snapshot };
   }
 
-  /** Everything up to and with Ready `number` is durable. */
+  /** Marks the writes of all Readies up to and including `number` as durable. */
   persisted(number: number): void {
     for (let write = this.#writes[0]; write && write.number <= number; write = this.#writes[0]) {
       this.#writes.shift();
@@ -278,8 +300,8 @@ export class RaftLog {
   }
 
   /**
-   * The next entries to apply: committed, and durable *here*. Otherwise the state machine could, after a crash, be ahead of
-   * the log.
+   * Returns the next entries to apply. They are committed and also durable on this member, so that the state machine
+   * cannot be ahead of the log after a crash.
    */
   takeCommitted(bytesMax: number): readonly Entry[] {
     if (!this.hasCommitted) return [];
@@ -304,7 +326,7 @@ export class RaftLog {
   #truncate(from: Index): void {
     this.#stable = Math.min(this.#stable, from - 1);
     this.#handed = Math.min(this.#handed, from - 1);
-    // A write under way may hold entries that are now replaced, so its acknowledgement must not cover the new ones.
+    // A write in progress may contain the replaced entries. Its completion must not mark their replacements as durable.
     for (const write of this.#writes) write.upTo = Math.min(write.upTo, from - 1);
     const keep = from - this.#tailStart;
     if (keep <= 0) {
@@ -317,7 +339,10 @@ export class RaftLog {
     this.#last = from - 1;
   }
 
-  /** Drops the oldest entries of the tail when it is twice too large, which keeps the cost for each entry constant. */
+  /**
+   * Drops the oldest entries of the tail once it exceeds twice its limit, which keeps the amortized cost per entry
+   * constant.
+   */
   #trim(): void {
     if (this.#tailBytes <= 2 * this.#tailBytesMax) return;
     const droppable = Math.min(this.#applied, this.#stable) + 1 - this.#tailStart;

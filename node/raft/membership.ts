@@ -1,5 +1,5 @@
 /**
- * Changes of membership: how the leader proposes them, how every member applies them (dissertation, chapter 4), and how
+ * Membership changes: how the leader proposes them, how every member applies them (dissertation, chapter 4), and how
  * removed members learn of their removal.
  */
 import { applyConfChange, isJoint, isRemoved } from './configuration.js';
@@ -14,12 +14,14 @@ import { mostUpToDate } from './transfer.js';
 import type { ConfChange, ConfChangeResult, Entry, Index, Message, NodeId } from './types.js';
 
 /**
- * Proposes a change of membership. Only one may be pending, and none before this leader has committed an entry of its own
- * term: otherwise two leaders could each commit a change by majorities that do not overlap (Ongaro's correction of 2015).
+ * Proposes a membership change. Only one change may be pending, and none is accepted before this leader has committed
+ * an entry of its own term. Otherwise two leaders could each commit a change with majorities that do not overlap
+ * (Ongaro's correction of 2015).
  *
- * Each change is applied before the next is proposed. So a follower that receives the next change learns from the same
- * message that the previous one is committed, and stores both facts in one write. No member therefore holds two changes
- * without knowing that the first is committed, and none campaigns with a configuration that is two changes old.
+ * Each change is applied before the next is proposed. A follower that receives the next change therefore learns from
+ * the same message that the previous one is committed, and stores both facts in one write. As a result, no member has
+ * two changes in its log without knowing that the first is committed, and no member campaigns with a configuration that
+ * is two changes behind.
  */
 export function proposeConfChange(s: MemberState, change: ConfChange): ConfChangeResult {
   if (s.removed) return { ok: false, code: 'removed', message: 'this member has been removed from the cluster' };
@@ -52,7 +54,7 @@ export function proposeConfChange(s: MemberState, change: ConfChange): ConfChang
   return { ok: true, term: s.term, index };
 }
 
-/** Puts the changes of membership up to `index` into effect, because the state machine has applied them. */
+/** Puts the membership changes up to `index` into effect, after the state machine has applied them. */
 export function applyChangesUpTo(s: MemberState, index: Index): void {
   for (let entry = s.handedChanges[0]; entry && entry.index <= index; entry = s.handedChanges[0]) {
     s.handedChanges.shift();
@@ -62,7 +64,7 @@ export function applyChangesUpTo(s: MemberState, index: Index): void {
 }
 
 function applyChange(s: MemberState, entry: Extract<Entry, { type: 'configuration' }>): void {
-  // An impossible change has no effect, on every member alike.
+  // An invalid change has no effect, and every member reaches the same result.
   const outcome = applyConfChange(s.configuration, entry.change);
   if (!outcome.ok) return;
   adoptConfiguration(s, outcome.configuration, entry.index);
@@ -75,7 +77,8 @@ export function adoptConfiguration(s: MemberState, configuration: MemberState['c
   if (s.removed && !knewOfRemoval) s.outbox.removed = { by: s.id, index };
   const lead = s.lead;
   if (!lead) return;
-  // Start at least one entry back, so that an empty member refuses the first probe and names the end of its log at once.
+  // Start at least one entry back, so that an empty member rejects the first probe and reports the end of its log right
+  // away.
   trackMembers(lead.progress, configuration, Math.max(1, s.log.lastIndex), s.limits);
   if (lead.transfer && !configuration.voters.includes(lead.transfer.target)) lead.transfer = undefined;
   const decides = configuration.voters.includes(s.id) || configuration.votersOutgoing.includes(s.id);
@@ -83,15 +86,16 @@ export function adoptConfiguration(s: MemberState, configuration: MemberState['c
     stepDownForGood(s, lead);
     return;
   }
-  // With fewer voters, the present acknowledgements may be enough. A single remaining voter gets no further answers.
+  // With fewer voters, the existing acknowledgements may already form a quorum. Check now, because a sole remaining
+  // voter receives no further replies that would trigger the check.
   advanceCommit(s);
   confirmReads(s, lead);
   lead.replicationDue = true;
 }
 
 /**
- * Section 4.2.2: a leader that is no voter any more steps down when its removal is committed. It first tells the others of
- * the commit, and one of them to campaign, so that they need not wait for an election timeout.
+ * Steps down a leader that is no longer a voter (section 4.2.2). It first sends the new commit index to the other
+ * members, and tells one of them to campaign, so that they need not wait for an election timeout.
  */
 function stepDownForGood(s: MemberState, lead: LeaderState): void {
   replicate(s, lead);
@@ -101,47 +105,53 @@ function stepDownForGood(s: MemberState, lead: LeaderState): void {
 }
 
 /**
- * On the leader, proposes to leave a joint configuration that is to be left automatically, unless such a change is pending
- * already.
+ * On the leader, proposes to leave a joint configuration that has `autoLeave` set, unless a change is already pending.
  */
 function leaveJointIfDue(s: MemberState): void {
   const lead = s.lead;
   if (!lead || !isJoint(s.configuration) || !s.configuration.autoLeave) return;
   if (!s.committedInTerm || lead.pendingChangeIndex > s.log.applied) return;
-  // The limit on uncommitted bytes and a pending transfer do not apply, because this change must happen, and happens once.
+  // Ignore the limit on uncommitted bytes and any pending transfer, because this change is required and is proposed
+  // only once.
   lead.pendingChangeIndex = appendToOwnLog(s, [
     { type: 'configuration', change: { changes: [], transition: 'leave-joint' } },
   ]);
 }
 
 /**
- * Whether the message came from a removed member. Such messages are ignored, and the sender is told of its removal, though
- * not more often than a leader sends heartbeats.
+ * Returns true if the message is from a removed member, and must be ignored. The sender is notified of its removal, at
+ * most once per heartbeat interval.
  */
 export function answerRemoved(s: MemberState, message: Message): boolean {
   const { from, generation = 0 } = message;
   if (generation >= knownGeneration(s, from) && !isRemoved(s.configuration, from, generation)) return false;
   const toldAt = s.toldAt.get(from);
   const recently = toldAt !== undefined && s.now - toldAt < s.limits.heartbeatTicks;
-  // Without this, two removed members would keep telling each other.
+  // Never reply to a `removed` message, or two removed members would notify each other forever.
   if (recently || message.type === 'removed') return true;
   s.toldAt.set(from, s.now);
-  // A later generation receives the messages for this id too, and must not take this one for itself.
+  // A later generation also receives the messages for this id, so address the notice to the removed generation.
   const addressed = knownGeneration(s, from) > 0 ? { toGeneration: generation } : undefined;
   s.send({ type: 'removed', to: from, index: s.log.applied, ...addressed });
   return true;
 }
 
-/** Whether the message is for another generation of this id. A later one proves that this member was removed. */
+/**
+ * Whether the message is for another generation of this id. A message for a later generation proves that this member
+ * was removed, and is handled like a `removed` message.
+ */
 export function isForOtherGeneration(s: MemberState, { from, toGeneration = 0 }: Message): boolean {
-  // A blank member holds nothing that could be removed, and may yet be invited in that generation.
+  // A blank member has no membership to lose, and may still be invited to join in that generation.
   if (toGeneration > s.generation && s.configuration.voters.length > 0) handleRemoved(s, from, s.log.applied);
   return toGeneration !== s.generation;
 }
 
-/** Another member has applied the removal of this one, although the log here may end before that entry. */
+/**
+ * Handles the report that another member has applied this member's removal. The local log may end before that entry.
+ */
 export function handleRemoved(s: MemberState, by: NodeId, index: Index): void {
-  // A leader learns of its removal by applying the entry, and then hands over. A leader that is cut off loses its quorum.
+  // A leader ignores the report. It learns of its removal by applying the entry, and then transfers leadership. If it
+  // is partitioned, it loses its quorum and steps down.
   if (s.removed || s.lead) return;
   s.toldRemoved = true;
   s.outbox.removed = { by, index };

@@ -1,4 +1,6 @@
-/** Validity of messages for the core. The codec has checked the shape; this file checks that the values make sense. */
+/**
+ * Validates incoming messages. The codec has already checked their shape; this file checks that the values make sense.
+ */
 import type { Append, Message } from './types.js';
 
 export function isWellFormed(message: Message): boolean {
@@ -23,7 +25,7 @@ export function isWellFormed(message: Message): boolean {
   }
 }
 
-/** Whether the entries follow `prevIndex` without a gap, and their terms never fall or exceed the leader's. */
+/** Whether the entries follow `prevIndex` without a gap, and their terms never decrease or exceed the leader's term. */
 function isWellFormedAppend({ prevIndex, prevTerm, entries, commit, term }: Append): boolean {
   if (!isCount(prevIndex) || !isCount(prevTerm) || !isCount(commit)) return false;
   let index = prevIndex;

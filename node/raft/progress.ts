@@ -1,8 +1,8 @@
 /**
- * The leader's view of one member. Its state decides how the leader sends entries:
- * - `probe`: the leader does not know yet where the logs agree, and waits for an answer after each append.
- * - `replicate`: the leader knows that, and sends appends ahead of the answers, within the window.
- * - `snapshot`: the next entries are compacted away, so the leader waits until the member has fetched a snapshot.
+ * The leader's view of one member. Its state determines how the leader sends entries:
+ * - `probe`: the leader does not know yet where the logs match, and waits for a reply after each append.
+ * - `replicate`: the leader knows where the logs match, and pipelines appends up to the limit of the inflight window.
+ * - `snapshot`: the next entries are compacted, so the leader waits until the member has fetched a snapshot.
  */
 
 import { membersOf } from './configuration.js';
@@ -20,26 +20,32 @@ export class Progress {
   recentlyActive = false;
   silentTicks = 0;
   everHeard = false;
-  /** In `probe`: an append is under way. The answer to a heartbeat also clears it, so that a lost append is repeated. */
+  /**
+   * In `probe`: whether an append is in flight. A heartbeat reply also clears this, so that a lost append is sent
+   * again.
+   */
   probeSent = false;
   /** In `snapshot`: the index of the offered snapshot, and the ticks since the last offer. */
   pendingSnapshot: Index = 0;
   offerTicks = 0;
-  /** The commit index that the member knows from the messages sent to it. */
+  /** The highest commit index that has been sent to the member. */
   commitSent: Index = 0;
-  /** Whether the member must be told of the commit index even without new entries. */
+  /** Whether the commit index must be sent to the member even if there are no new entries. */
   noticeDue = false;
-  /** Number of appends in the current period of commit notices. */
+  /** Number of appends sent in the current commit notice period. */
   appendsSent = 0;
-  /** Whether the member's last heartbeat reply said that it stores no new command. */
+  /** Whether the member's last heartbeat reply reported that its disk is too full to store new commands. */
   full = false;
-  /** Ticks since its acknowledgements last moved, or covered the whole log. */
+  /** Ticks since the member last acknowledged a new entry, or acknowledged the whole log. */
   stalledTicks = 0;
   /** Whether the member was offered a snapshot, and has not reached the commit index since. */
   isCatchingUp = false;
-  /** Set while the member is recovering in this incarnation: the entry that it must hold, which is committed without its help. */
+  /**
+   * Set while the member is recovering: its incarnation, and the index of the entry that becomes its required log end
+   * once that entry is committed without the member.
+   */
   recovery: { readonly incarnation: number; readonly index: Index } | undefined;
-  /** The last round of reads that it has confirmed. */
+  /** The last read round that the member has confirmed. */
   readRound = 0;
   readonly inflights: Inflights;
 
@@ -75,7 +81,7 @@ export class Progress {
     this.isCatchingUp = true;
   }
 
-  /** An append up to `last` was sent. */
+  /** Records that an append with entries up to `last` was sent. */
   sent(last: Index, bytes: number): void {
     switch (this.state) {
       case 'probe':
@@ -91,7 +97,7 @@ export class Progress {
     }
   }
 
-  /** The member holds all entries up to `index`. Returns false if the leader knew that already. */
+  /** Records that the member has all entries up to `index`. Returns false if that was already known. */
   acknowledge(index: Index): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -102,20 +108,21 @@ export class Progress {
   }
 
   /**
-   * The member refused an append after `rejectedIndex`, and the logs agree up to `agreeAtMost` at best. Returns false if the
-   * refusal is old (repeated, overtaken) and does not concern the last append.
+   * Handles the rejection of the append whose `prevIndex` was `rejectedIndex`. `agreeAtMost` is the highest index at
+   * which the logs may match. Returns false if the rejection is stale (duplicated or reordered) and does not concern
+   * the last append.
    */
   reject(rejectedIndex: Index, agreeAtMost: Index): boolean {
     if (this.state === 'snapshot' || rejectedIndex <= this.match) return false;
-    // A probing leader has one append under way, so only the refusal of that one counts.
+    // In `probe`, only one append is in flight, so only the rejection of that append counts.
     if (this.state === 'probe' && rejectedIndex !== this.next - 1) return false;
     this.becomeProbe(Math.min(rejectedIndex, agreeAtMost + 1));
     return true;
   }
 
   /**
-   * The member has lost entries that it had acknowledged. Committed entries stay committed, and the leader probes again for
-   * the end of the member's log.
+   * Resets the progress of a member that has lost entries which it had acknowledged. Committed entries stay committed,
+   * and the leader probes again for the end of the member's log.
    */
   forget(next: Index): void {
     this.match = 0;
@@ -156,8 +163,9 @@ export class Progress {
 export type ProgressMap = Map<NodeId, Progress>;
 
 /**
- * Makes `progress` hold exactly the members of `configuration`. A remaining member keeps its progress in any new role: the
- * leader must not send its whole log to a promoted learner again. New members are probed from `next`.
+ * Updates `progress` to contain exactly the members of `configuration`. An existing member keeps its progress even if
+ * its role changes, so that the leader does not send its whole log again to a promoted learner. New members are probed
+ * from `next`.
  */
 export function trackMembers(
   progress: ProgressMap,
@@ -177,7 +185,7 @@ export function trackMembers(
       continue;
     }
     const added = new Progress(next, learner, limits);
-    // Count a new member as active, so that the leader does not step down before it has answered once.
+    // Count a new member as active, so that the leader does not step down before the member's first reply.
     added.recentlyActive = true;
     progress.set(id, added);
   }

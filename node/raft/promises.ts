@@ -1,7 +1,12 @@
-/** What a member has promised to hold on disk, and how two such promises compare. */
+/**
+ * A promise is a vote or an acknowledgement of entries, which the sender must keep on disk. This file extracts promises
+ * from messages, and compares them.
+ */
 import type { Index, KnownPast, Message, RequiredLogEnd, Term } from './types.js';
 
-/** The required log end of a recovering member. No log reaches it, so only `requireLogEnd` ends it. */
+/**
+ * The required log end of a recovering member. No log can reach it, so only `requireLogEnd` ends the recovering state.
+ */
 export const unknownLogEnd: RequiredLogEnd = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
 
 export function isUnknown(requiredLogEnd: RequiredLogEnd | undefined): boolean {

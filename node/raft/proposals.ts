@@ -1,6 +1,6 @@
 /**
- * Proposals: the leader appends them, other members forward them to the leader, and if neither is possible they are refused
- * with a reason.
+ * Handles proposals. The leader appends them, and other members forward them to the leader. If neither is possible, the
+ * proposal is rejected with a reason.
  */
 import { entryBytes } from './log.js';
 import { appendToOwnLog, quorumHasRoom } from './replication.js';
@@ -23,7 +23,10 @@ export function propose(s: MemberState, data: readonly Uint8Array[], proposalId:
   return { ok: true, forwarded: true, leader };
 }
 
-/** Refuses proposals that full disks would keep from being committed, so that clients need not wait for room on a disk. */
+/**
+ * Returns a refusal if full disks would keep a proposal from being committed, so that the client does not have to wait
+ * until space is freed.
+ */
 export function fullDisks(s: MemberState, lead: LeaderState): Refusal<'storage-full'> | undefined {
   if (!quorumHasRoom(s, lead))
     return {
@@ -68,7 +71,8 @@ function append(s: MemberState, data: readonly Uint8Array[]): Appended | Refusal
 export function handlePropose(s: MemberState, message: Propose): void {
   const { from: to, proposalId, data } = message;
   const result = append(s, data);
-  // The follower that forwarded it can only answer its caller after applying the entry, so tell it of the commit at once.
+  // The forwarding follower can answer its caller only after it has applied the entry, so announce the commit
+  // immediately.
   if (result.ok && s.lead) s.lead.eagerThrough = s.log.lastIndex;
   s.send({ type: 'proposeReply', to, proposalId, result });
 }

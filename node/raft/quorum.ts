@@ -1,13 +1,13 @@
 /**
- * Decisions of a quorum: the highest index that a majority holds, and the outcome of a vote. They work for one set of
- * voters, and for the two sets of a joint configuration, where both must agree (dissertation, sections 3.6.2 and 4.3). An
- * empty set always agrees, so a simple configuration is a joint one with an empty second set.
+ * Quorum calculations: the highest index that a majority has reached, and the outcome of a vote. They work for one set
+ * of voters, and for the two sets of a joint configuration, where both must agree (dissertation, sections 3.6.2 and
+ * 4.3). An empty set always agrees, so a simple configuration is treated as a joint one with an empty second set.
  */
 import type { NodeId } from './types.js';
 
 export type VoteOutcome = 'won' | 'lost' | 'pending';
 
-/** The number of voters that decide. */
+/** The smallest number of voters that form a majority. */
 export function majorityOf(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
@@ -20,7 +20,7 @@ export function majorityReached(voters: readonly NodeId[], reached: (id: NodeId)
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
   const values = new Array<number>(voters.length);
   for (let i = 0; i < voters.length; i++) {
-    // Insertion into descending order: there are a handful of voters, and this runs for every acknowledgement.
+    // Insertion sort, in descending order: there are only a few voters, and this runs for every acknowledgement.
     const value = reached(voters[i] as NodeId) ?? 0;
     let at = i;
     while (at > 0 && (values[at - 1] as number) < value) {
@@ -41,7 +41,7 @@ export function jointReached(
   return Math.min(majorityReached(voters, reached), majorityReached(votersOutgoing, reached));
 }
 
-/** `votes` gives undefined for a voter that has not answered. */
+/** The outcome of a vote in one set of voters. `votes` returns undefined for a voter that has not replied. */
 export function majorityVote(voters: readonly NodeId[], votes: (id: NodeId) => boolean | undefined): VoteOutcome {
   if (voters.length === 0) return 'won';
   let granted = 0;
@@ -56,7 +56,10 @@ export function majorityVote(voters: readonly NodeId[], votes: (id: NodeId) => b
   return granted + missing >= needed ? 'pending' : 'lost';
 }
 
-/** Won when both sets say so, lost as soon as one does. */
+/**
+ * The outcome of a vote in a joint configuration: won if it is won in both sets, and lost as soon as it is lost in
+ * either.
+ */
 export function jointVote(
   voters: readonly NodeId[],
   votersOutgoing: readonly NodeId[],

@@ -1,4 +1,7 @@
-/** One member of the Raft core: takes messages and ticks, and gives Readies. The modules that it calls hold the rules. */
+/**
+ * The Raft core of one member: it consumes messages and ticks, and produces Readies. The rules of the algorithm are in
+ * the modules that it calls.
+ */
 
 import { askPasts, awaitedEnds, hearPasts, noteSpeaker, takePasts } from './data-loss.js';
 import {
@@ -104,7 +107,7 @@ export class Raft implements RaftCore {
     if (answerRemoved(s, message) || !noteSpeaker(s, message)) return;
     hearPasts(s, message);
     switch (message.type) {
-      // These messages carry no claim about the term: the sender may lag, so its term must not change ours.
+      // These messages skip the term check: their sender may lag, so its term must not change ours.
       case 'propose':
         handlePropose(s, message);
         return;
@@ -157,8 +160,8 @@ export class Raft implements RaftCore {
   quietTicks(): number {
     const s = this.#state;
     const { lead, limits } = s;
-    // Once an expected message is late, every tick counts singly. On a machine that is short of CPU time ticks come late too, so
-    // timeouts stretch with the delays of the other members.
+    // Once an expected message is overdue, ask for one tick at a time. On a machine that is short of CPU, these ticks
+    // are late too, so the timeouts stretch along with the delays of the other members.
     if (!lead) return s.electionElapsed < limits.heartbeatTicks ? limits.electionTimeoutTicks - s.electionElapsed : 1;
     const isQuorumLate = lead.quorumElapsed > limits.heartbeatTicks && !quorumActive(s, lead);
     return isQuorumLate ? 1 : Math.max(1, leaderQuietTicks(s, lead));
@@ -195,7 +198,7 @@ export class Raft implements RaftCore {
     const { lead } = this.#state;
     const progress = lead?.progress.get(id);
     if (!lead || progress?.state !== 'replicate') return;
-    // Messages sent ahead are probably lost, so send one probe and wait for the answer.
+    // Appends in flight are probably lost, so send one probe and wait for the reply.
     progress.becomeProbe();
     lead.replicationDue = true;
   }
@@ -206,7 +209,7 @@ export class Raft implements RaftCore {
     if (!lead || progress?.state !== 'snapshot') return;
     if (outcome === 'finished') progress.becomeProbe(progress.pendingSnapshot + 1);
     else progress.becomeProbe();
-    // Wait for an answer first, or a snapshot that always fails would be offered without a pause.
+    // Wait for a reply first. Otherwise a snapshot that always fails would be offered again without a pause.
     progress.probeSent = true;
   }
 
@@ -278,7 +281,7 @@ export class Raft implements RaftCore {
     const before = this.#handedHard;
     const hard: HardState = { term: s.term, vote: s.vote, commit: s.log.commit };
     const promised = hard.term !== before.term || hard.vote !== before.vote;
-    // Entries never go to disk without the commit index that was known with them: see proposeConfChange.
+    // Always store entries together with the current commit index; `proposeConfChange` explains why.
     const storesHard = this.#hardChanged() || entries.length > 0 || snapshot !== undefined;
     if (s.selfVote && s.selfVote.number === undefined) s.selfVote.number = number;
     const committedEntries = s.log.takeCommitted(s.limits.committedBytesMax);
@@ -373,7 +376,7 @@ export class Raft implements RaftCore {
       case 'append':
       case 'heartbeat':
       case 'snapshot':
-        // A term has only one leader. If this member is the leader, the message is false.
+        // A term has only one leader, so the message is invalid if this member is the leader.
         if (s.lead) return;
         followLeader(s, message.from);
         if (message.type === 'append') {

@@ -1,14 +1,15 @@
 /**
- * Linearizable reads without a disk write and without trust in clocks (dissertation, section 6.4). The leader notes its
- * commit index, asks a quorum whether it still leads, and answers after a quorum has confirmed. Reads that arrive during a
- * round share the next one. Rounds are numbered, and a member that confirms one round confirms all earlier ones.
+ * ReadIndex: linearizable reads that need no disk write and do not rely on clocks (dissertation, section 6.4). The
+ * leader records its commit index, sends a round of heartbeats, and answers once a quorum has confirmed that it is
+ * still the leader. Reads that arrive during a round share the next round. Rounds are numbered, and confirming one
+ * round also confirms all earlier ones.
  */
 import type { Index, NodeId } from './types.js';
 
-/** Rounds under way at once; more would save no time, as one confirmation answers all earlier rounds. */
+/** Maximum number of rounds in flight. More would save no time, because one confirmation covers all earlier rounds. */
 const roundsMax = 4;
 
-/** The member that asked: this one, or a follower that forwarded the read. */
+/** A pending read. `from` is the leader itself, or the follower that forwarded the read. */
 export interface ReadRequest {
   readonly from: NodeId;
   readonly requestId: string;
@@ -31,7 +32,7 @@ export class ReadRounds {
     this.#pendingMax = pendingMax;
   }
 
-  /** Returns false if too many reads wait already. */
+  /** Queues a read for the next round. Returns false if too many reads are pending. */
   add(request: ReadRequest): boolean {
     if (this.#pending >= this.#pendingMax) return false;
     this.#pending++;
@@ -39,12 +40,12 @@ export class ReadRounds {
     return true;
   }
 
-  /** Whether a new round could begin. */
+  /** Whether reads are waiting and a new round may start. */
   get due(): boolean {
     return this.#waiting.length > 0 && this.#rounds.length < roundsMax;
   }
 
-  /** The last round under way; 0 if there is none. */
+  /** The number of the latest round in flight; 0 if there is none. */
   get current(): number {
     return this.#rounds.length > 0 ? this.#lastRound : 0;
   }
@@ -57,7 +58,9 @@ export class ReadRounds {
     return this.#lastRound;
   }
 
-  /** A quorum has confirmed `round`: these can be answered. */
+  /**
+   * Completes all rounds up to `round`, which a quorum has confirmed. Returns their reads, each with its read index.
+   */
   confirm(round: number): readonly { readonly request: ReadRequest; readonly index: Index }[] {
     const answers: { request: ReadRequest; index: Index }[] = [];
     for (let first = this.#rounds[0]; first && first.round <= round; first = this.#rounds[0]) {
@@ -68,7 +71,7 @@ export class ReadRounds {
     return answers;
   }
 
-  /** Leadership is lost: none of these will be answered. */
+  /** Removes and returns all pending reads. Called when leadership is lost. */
   abandon(): readonly ReadRequest[] {
     const requests = [...this.#rounds.flatMap((round) => round.requests), ...this.#waiting];
     this.#rounds = [];

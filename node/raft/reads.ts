@@ -24,21 +24,23 @@ export function flushReads(s: MemberState): void {
   }
   if (!readsDue(s)) return;
   lead.reads.begin(s.log.commit);
-  // The first round in a tick goes to all members, and shows which answer first. The other rounds ask only those.
+  // The first round in a tick goes to all members, and shows which reply fastest. Later rounds in that tick go only to
+  // those.
   if (lead.quickest === undefined || lead.heartbeatElapsed > 0) broadcastHeartbeat(s, lead);
   else sendHeartbeats(s, lead, lead.quickest);
   confirmReads(s, lead);
 }
 
 /**
- * Reads wait for the first commit of the term: until then a leader does not know how far earlier leaders have committed
- * (section 6.4, step 1). They are answered then, or refused when leadership is lost.
+ * Whether a read round should start. Reads wait for the first commit of the term, because until then the leader does
+ * not know how far earlier leaders have committed (section 6.4, step 1). Waiting reads are rejected if leadership is
+ * lost first.
  */
 export function readsDue(s: MemberState): boolean {
   return s.committedInTerm && s.lead?.reads.due === true;
 }
 
-/** Answers every round that a quorum of voters, ourselves among them, has confirmed. */
+/** Answers the reads of every round that a quorum of voters, counting the leader, has confirmed. */
 export function confirmReads(s: MemberState, lead: LeaderState): void {
   const current = lead.reads.current;
   if (current === 0) return;

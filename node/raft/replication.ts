@@ -30,7 +30,10 @@ export function beginTerm(s: MemberState): void {
   appendToOwnLog(s, [{ type: 'empty' }]);
 }
 
-/** Appends entries and returns the index of the first. All entries of one turn are sent together, when the Ready is made. */
+/**
+ * Appends entries, and returns the index of the first. All entries of one turn are sent together, when the Ready is
+ * built.
+ */
 export function appendToOwnLog(s: MemberState, drafts: readonly Draft[]): Index {
   const lead = s.lead;
   invariant(lead !== undefined, 'only a leader appends');
@@ -51,7 +54,7 @@ export function ownLogPersisted(s: MemberState): void {
   advanceCommit(s);
 }
 
-/** Sends all members the entries that they may receive now. */
+/** Sends each member as many entries as its progress allows. */
 export function replicate(s: MemberState, lead: LeaderState): void {
   lead.replicationDue = false;
   for (const [id, progress] of lead.progress) {
@@ -70,20 +73,24 @@ function replicateTo(s: MemberState, lead: LeaderState, id: NodeId, progress: Pr
   if (!progress.paused && isNoticeDue(s, lead, progress)) sendAppend(s, id, progress);
 }
 
-/** Whether the member must be told of a newer commit index without new entries, so that it can apply its entries. */
+/**
+ * Whether to send the member a commit notice: an empty append with the new commit index, so that it can apply its
+ * entries.
+ */
 function isNoticeDue(s: MemberState, lead: LeaderState, progress: Progress): boolean {
   const isDue = progress.noticeDue || s.limits.commitNoticeTicks === 0 || progress.commitSent < lead.eagerThrough;
   return isDue && lacksCommit(s, progress);
 }
 
-/** Whether the member holds entries that are committed, and was not told so. */
+/** Whether the member has been sent entries that are now committed, but not the commit index that covers them. */
 function lacksCommit(s: MemberState, progress: Progress): boolean {
   return progress.commitSent < Math.min(s.log.commit, progress.next - 1);
 }
 
 /**
- * Only the first append of each notice period carries a newer commit index, so that followers apply in batches. A change of
- * membership always travels with the present one, because `proposeConfChange` relies on that.
+ * Whether an append may carry the previous commit index instead of the current one. Only the first append of each
+ * notice period carries a newer commit index, so that followers apply entries in batches. An append with a membership
+ * change always carries the current one, because `proposeConfChange` relies on that.
  */
 function mayCommitWait({ lead, limits }: MemberState, progress: Progress): boolean {
   return limits.commitNoticeTicks > 0 && progress.appendsSent > 0 && progress.commitSent >= (lead?.eagerThrough ?? 0);
@@ -93,7 +100,7 @@ function mayCommitWait({ lead, limits }: MemberState, progress: Progress): boole
 function sendAppend(s: MemberState, id: NodeId, progress: Progress): boolean {
   const prevIndex = progress.next - 1;
   const prevTerm = s.log.term(prevIndex);
-  // With a full window, an append without entries still asks whether earlier ones have arrived.
+  // If the window is full, send an empty append, whose reply shows whether the earlier appends have arrived.
   const high = progress.paused ? progress.next : s.log.lastIndex + 1;
   const entries = prevTerm === undefined ? undefined : s.log.entries(progress.next, high, s.limits.appendBytesMax);
   if (prevTerm === undefined || entries === undefined) {
@@ -112,9 +119,9 @@ function sendAppend(s: MemberState, id: NodeId, progress: Progress): boolean {
   return true;
 }
 
-/** Offers a snapshot at the applied index, because the state machine of this member can provide it. */
+/** Offers a snapshot at the applied index, which is the position that the local state machine can provide. */
 function offerSnapshot(s: MemberState, id: NodeId, progress: Progress): void {
-  // A silent member cannot fetch a snapshot, and there may be a newer one when it is back.
+  // An unresponsive member cannot fetch a snapshot, and a newer one may be available by the time it returns.
   if (!progress.recentlyActive) return;
   const index = s.log.applied;
   const snapshotTerm = s.log.term(index);
@@ -129,31 +136,34 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
   progress.heard();
   if (message.rejected) {
     lead.replicationDue = true;
-    // Section 5.3 of the paper: skip whole terms. The hint is the follower's last entry that is not later than our prevTerm.
-    // Our last entry that is not later than the hint's term is the latest place where both logs can agree.
+    // Skip whole terms (section 5.3 of the paper). The hint is the follower's last entry whose term is at most our
+    // prevTerm. Our last entry whose term is at most the hint's term is the highest position at which the logs can
+    // match.
     const agreeAtMost = s.log.lastNotAfter(message.hintIndex, message.hintTerm);
     if (message.index === 0) handleLostEntries(s, progress, message, agreeAtMost);
     else progress.reject(message.index, agreeAtMost);
     return;
   }
-  // A follower cannot hold more of this term's log than its leader, so the message is false.
+  // A follower cannot have more of this term's log than the leader, so the message is invalid.
   if (message.index > s.log.lastIndex) return;
   const news = progress.acknowledge(message.index);
   if (news || progress.match === s.log.lastIndex) progress.stalledTicks = 0;
   if (progress.match >= s.log.commit) progress.isCatchingUp = false;
   switch (progress.state) {
     case 'probe':
-      // A late or repeated answer is not the answer to the probe. If it opened the window, each would cause many appends.
+      // A stale or duplicate reply does not answer the probe. If it opened the window, each such reply would trigger
+      // many appends.
       if (news || progress.match === s.log.lastIndex) progress.becomeReplicate();
       break;
     case 'snapshot':
-      // The member holds enough to go on from the log, whether or not that came from the snapshot.
+      // Resume replication once the member has enough to continue from the log, whether or not that came from the
+      // snapshot.
       if (progress.match >= s.log.firstIndex - 1) progress.becomeReplicate();
       break;
     case 'replicate':
       break;
   }
-  // The entries are often committed already, and nothing is left to send: such an answer needs no turn of its own.
+  // Often the entries are already committed and nothing is left to send. Such a reply should not cause an extra turn.
   if (progress.next <= s.log.lastIndex || isNoticeDue(s, lead, progress)) lead.replicationDue = true;
   if (!news) return;
   advanceCommit(s);
@@ -162,14 +172,16 @@ export function handleAppendReply(s: MemberState, lead: LeaderState, message: Ap
 
 /** Handles a rejection with index 0, by which a member reports that it may lack entries that it has acknowledged. */
 function handleLostEntries(s: MemberState, progress: Progress, message: AppendReply, agreeAtMost: Index): void {
-  // If our log begins after the last place that both logs can share, this makes the leader offer a snapshot.
+  // If the last possible match lies before the start of our log, this choice of `next` makes the leader offer a
+  // snapshot.
   const isShared = (s.log.term(agreeAtMost) ?? 0) <= message.hintTerm;
   const next = isShared ? agreeAtMost + 1 : agreeAtMost;
-  // While acknowledgements advance, a report that contradicts them was overtaken. After a real loss they stop, and the member
-  // repeats its report.
+  // While acknowledgements are advancing, a report that contradicts them is stale. After a real loss, the
+  // acknowledgements stop and the member repeats its report.
   const contradictsMatch = next <= progress.match;
   if (contradictsMatch && progress.stalledTicks < s.limits.heartbeatTicks) return;
-  // A repeated answer may not cause another append, or each would cause one more for ever. The next heartbeat probes again.
+  // A duplicate reply must not trigger another append, or each reply would trigger one more, forever. The next
+  // heartbeat reply restarts the probing.
   const isOld = progress.state === 'probe' && next <= progress.next;
   if (contradictsMatch) progress.forget(next);
   else progress.becomeProbe(next);
@@ -183,12 +195,13 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
   assistRecovery(s, progress, message);
   progress.probeSent = false;
   progress.full = message.full === true;
-  // Heartbeats use another connection than entries, so a follower without new entries to acknowledge is tested from time to
-  // time.
+  // Heartbeats and entries use different connections. To test the connection for entries, an idle follower gets an
+  // empty append from time to time.
   const proofTicks = Math.min(proofPeriods * s.limits.electionTimeoutTicks, s.limits.proofTicksMax);
   const isProofDue = progress.stalledTicks >= proofTicks;
   if (progress.state === 'probe') lead.replicationDue = true;
-  // The member is alive and lacks entries: an append or its answer may be lost, so ask again.
+  // The member is alive, but is behind or due for that test. An append or its reply may have been lost, so send another
+  // append.
   else if (progress.state === 'replicate' && (isProofDue || progress.match < s.log.lastIndex))
     sendAppend(s, message.from, progress);
   const context = message.readContext;
@@ -197,7 +210,10 @@ export function handleHeartbeatReply(s: MemberState, lead: LeaderState, message:
   }
 }
 
-/** Handles a heartbeat reply of a recovering member: appends an entry that will be committed without its help. */
+/**
+ * If the heartbeat reply is from a recovering member, appends an empty entry. Once that entry is committed without the
+ * member, it becomes the member's required log end.
+ */
 function assistRecovery(
   s: MemberState,
   progress: Progress,
@@ -213,8 +229,8 @@ function assistRecovery(
 }
 
 /**
- * Commits entries that a quorum holds, but only up to an entry of the current term (figure 2, rules for leaders, last;
- * section 3.6.2, and figure 3.7 for the reason).
+ * Commits the entries that a quorum has stored, but only up to an entry of the current term (figure 2, last rule for
+ * leaders; section 3.6.2 and figure 3.7 give the reason).
  */
 export function advanceCommit(s: MemberState): void {
   const lead = s.lead;
@@ -228,7 +244,10 @@ export function advanceCommit(s: MemberState): void {
   lead.replicationDue = true;
 }
 
-/** Whether new commands can be committed: enough of the voters that are heard, this one included, have room on their disks. */
+/**
+ * Whether the voters that are responsive and have free disk space, counting the leader, form a quorum. Always true if
+ * no voter has a full disk.
+ */
 export function quorumHasRoom(s: MemberState, lead: LeaderState): boolean {
   const { voters, votersOutgoing } = s.configuration;
   const awayTicks = proofPeriods * s.limits.electionTimeoutTicks;
@@ -242,7 +261,7 @@ export function quorumHasRoom(s: MemberState, lead: LeaderState): boolean {
   return jointVote(voters, votersOutgoing, hasRoom) === 'won' || !isAnyFull;
 }
 
-/** Advances the counters of replication by one tick. */
+/** Advances the leader's replication timers by one tick, and sends what is due. */
 export function tickReplication(s: MemberState, lead: LeaderState): void {
   for (const [id, progress] of lead.progress) {
     if (id === s.id) continue;
@@ -254,7 +273,7 @@ export function tickReplication(s: MemberState, lead: LeaderState): void {
   lead.noticeElapsed++;
   if (s.limits.commitNoticeTicks > 0 && lead.noticeElapsed >= s.limits.commitNoticeTicks) noteNotices(s, lead);
   lead.heartbeatElapsed++;
-  // A read that was sent to the quickest followers alone may wait for one that has failed since.
+  // A read round that was sent only to the fastest followers may be waiting for one that has since failed.
   const isReadLate = lead.quickest !== undefined && lead.reads.current > 0 && lead.heartbeatElapsed > 1;
   if (isReadLate || lead.heartbeatElapsed >= s.limits.heartbeatTicks) broadcastHeartbeat(s, lead);
 }
@@ -267,8 +286,8 @@ export function leaderQuietTicks(s: MemberState, lead: LeaderState): number {
 }
 
 /**
- * Begins a notice period. While appends follow each other closely, the next one tells the commit index sooner than a notice
- * would be applied, so only members with fewer than two appends in the last period get one.
+ * Starts a commit notice period. Only members that were sent fewer than two appends in the last period get a notice.
+ * For busier members, the next append delivers the commit index before a notice would be applied.
  */
 function noteNotices(s: MemberState, lead: LeaderState): void {
   lead.noticeElapsed = 0;
@@ -280,14 +299,14 @@ function noteNotices(s: MemberState, lead: LeaderState): void {
 }
 
 /**
- * Repeats the offer of a snapshot, because the member may have restarted or lost it. A member that already knows the offer
- * ignores the repetition.
+ * Repeats a snapshot offer after an election timeout, because the member may have restarted or missed it. A member that
+ * already has the offer ignores the duplicate.
  */
 function retryOffer(s: MemberState, lead: LeaderState, id: NodeId, progress: Progress): void {
   progress.offerTicks++;
   if (progress.offerTicks < s.limits.electionTimeoutTicks) return;
   progress.becomeProbe();
-  // This offers the snapshot again if the entries are compacted away; if the member has moved on, it sends entries.
+  // This offers the snapshot again if the needed entries are still compacted, and sends entries otherwise.
   replicateTo(s, lead, id, progress);
 }
 
@@ -305,7 +324,7 @@ export function sendHeartbeats(s: MemberState, lead: LeaderState, members: Itera
   for (const to of members) {
     const progress = lead.progress.get(to);
     if (to === s.id || progress === undefined) continue;
-    // Only up to the entries that the member is known to hold: the rest of its log may come from another leader.
+    // Cap the commit index at `match`, because the rest of the member's log may come from another leader.
     const commit = Math.min(s.log.commit, progress.match);
     const more = { ...(readContext && { readContext }), ...pasts, ...owedBy(s, progress) };
     s.send({ type: 'heartbeat', to, commit, ...more });

@@ -1,6 +1,7 @@
 /**
- * The state of one member, and the changes between its roles (figure 4 of the dissertation's chapter 3). State of a leader
- * lives in `LeaderState`, which begins and ends with leadership, so that nothing of an earlier term remains.
+ * The state of one member, and the transitions between its roles (figure 4 of the dissertation's chapter 3).
+ * Leader-only state is in `LeaderState`, which is created and discarded with leadership, so that nothing carries over
+ * from an earlier term.
  */
 import { generationOf, isRemoved, isVoter, votersOf } from './configuration.js';
 import { Forwarded } from './forwarded.js';
@@ -31,7 +32,7 @@ import type {
 } from './types.js';
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
-/** A message before it is put into its envelope. `term` only where it is not the sender's own. */
+/** A message before `send` adds the envelope. `term` is set only if it differs from the sender's term. */
 export type Outgoing = DistributiveOmit<Message, 'from' | 'term'> & { readonly term?: Term };
 
 export interface Transfer {
@@ -44,19 +45,22 @@ export interface LeaderState {
   readonly reads: ReadRounds;
   /** The empty entry that began this leader's term; committing it commits all earlier entries. */
   readonly termStart: Index;
-  /** The last entry that may change the membership. The next change must wait until it is applied. */
+  /** Index of the last entry that may be a membership change. No new change is accepted until it is applied. */
   pendingChangeIndex: Index;
   transfer: Transfer | undefined;
   uncommittedBytes: number;
-  /** Ticks for which entries have waited while nothing was committed. */
+  /** The number of ticks for which there have been uncommitted entries and the commit index has not advanced. */
   stalledTicks: number;
   /** Whether there may be something to send to a member. */
   replicationDue: boolean;
-  /** Ticks since the leader last looked which followers must be told of the commit index. */
+  /** Ticks since the leader last checked which followers need a commit notice. */
   noticeElapsed: number;
-  /** Followers must learn of commits up to here at once, because a caller waits until they have applied them. */
+  /** Commits up to this index are announced immediately, because a caller is waiting for followers to apply them. */
   eagerThrough: Index;
-  /** The followers that confirmed reads first since the last heartbeat to all; with the leader, they are a quorum. */
+  /**
+   * The followers that were first to confirm a read round since the last heartbeat broadcast. Together with the leader,
+   * they form a quorum.
+   */
   quickest: readonly NodeId[] | undefined;
   heartbeatElapsed: number;
   quorumElapsed: number;
@@ -64,7 +68,7 @@ export interface LeaderState {
   preferredHoldOff: number;
 }
 
-/** The member's vote for itself, which counts only when it is durable: it is part of Ready `number`. */
+/** The member's vote for itself. It counts only once the Ready with this `number` is durable. */
 interface SelfVote {
   readonly term: Term;
   number: number | undefined;
@@ -93,7 +97,7 @@ export const defaultLimits: RaftLimits = {
   uncommittedBytesMax: 32 * 1024 * 1024,
   proposalBytesMax: 512 * 1024,
   committedBytesMax: 1024 * 1024,
-  // A longer tail outlives young collections, and the garbage collector then costs more than reading from the store.
+  // A longer tail would survive young-generation collections, and then cost more in GC than reads from the store do.
   tailBytesMax: 128 * 1024,
   pendingReadsMax: 16_384,
   forwardedProposalsMax: 4096,
@@ -123,61 +127,73 @@ export class MemberState {
   vote: NodeId;
   role: Role = 'follower';
   leader: NodeId | undefined;
-  /** The applied configuration, by which elections and commitment are decided. */
+  /** The applied configuration, which determines the quorum for elections and commits. */
   configuration: Configuration;
   priorities: ReadonlyMap<NodeId, number>;
-  /** Configuration entries that were handed out and are not reported as applied yet. */
+  /** Configuration entries that were handed to the driver and are not yet reported as applied. */
   readonly handedChanges: Extract<Entry, { type: 'configuration' }>[] = [];
 
   votes = new Map<NodeId, boolean>();
   selfVote: SelfVote | undefined;
   lead: LeaderState | undefined;
 
-  /** The term in which the leader told this member to campaign before it could. The member campaigns as soon as it can. */
+  /**
+   * The term in which this member received `timeoutNow` while it could not campaign. It campaigns as soon as it can.
+   */
   campaignOwedIn: Term | undefined;
 
   electionElapsed = 0;
   electionTimeout = 0;
   /** Number of terms that this member has entered since it last knew a leader. */
   leaderlessTerms = 0;
-  /** Whether an election is under way whose outcome this member waits for. */
+  /** Whether this member is waiting for the outcome of an election in progress. */
   awaitsElection = false;
-  /** Whether this member gave up leadership because its writes stalled, and no leader was elected since. */
+  /** Whether this member gave up leadership because its writes stalled, and has not learned of a new leader since. */
   hasYielded = false;
   /** Duration of a sync on the slowest member. */
   syncTicks = 0;
   /** A pre-vote that arrived during the leader's lease. It is answered if the lease ends without a message from the leader. */
   heldPreVote: PreVote | undefined;
-  /** Counts every tick. */
+  /** Ticks since the start. */
   now = 0;
-  /** The end of a log that this member may have acknowledged and does not hold any more. */
+  /** Set if this member has lost entries that it may have acknowledged; see `RequiredLogEnd`. */
   requiredLogEnd: RequiredLogEnd | undefined;
   readonly incarnation: number | undefined;
-  /** The newest earlier incarnation of this disk that promised something: no later one is known to have done so. */
+  /**
+   * The newest earlier incarnation on this disk that made a promise. No later incarnation is known to have made one.
+   */
   continues: number;
-  /** Whether this incarnation was told what it owes for the earlier ones: whatever else is heard of those is part of that. */
+  /**
+   * Whether this incarnation has learned its required log end. That end covers all promises of earlier incarnations, so
+   * records that arrive later do not start another recovery.
+   */
   hasAnswered = false;
   /** The term of the last promise in this incarnation; 0 before the first. */
   promisedIn: Term = 0;
   /** See `RaftCore.lateRecoveries`. */
   lateRecoveries = 0;
-  /** The last promise of this member that its disk knows of, or that it has been told of and has answered for. */
+  /**
+   * This member's last promise: the latest one on its disk, or a later one that it adopted from another member's record
+   * when it started recovering.
+   */
   standing: Pick<KnownPast, 'term' | 'index'>;
-  /** The record of other members' promises. */
+  /** The records of the other members' promises. */
   readonly pasts: Map<NodeId, KnownPast>;
   pastsChanged = false;
-  /** Tick at which the record of promises may be stored again. */
+  /** The earliest tick at which changed records of promises are stored again. */
   pastsDueAt = 0;
-  /** For a recovering member without a leader: the others' terms, and the ends of their logs. */
+  /**
+   * The terms and log ends that the other members have reported. Used while this member is recovering without a leader.
+   */
   readonly ends = new Map<NodeId, { readonly term: Term; readonly last: RequiredLogEnd }>();
-  /** The term in which it has asked for them a second time; 0 before that. */
+  /** The term in which this member asked for the log ends a second time; 0 before the second round. */
   askedAgainIn: Term = 0;
-  /** Members that have sent their record of promises during this incarnation. */
+  /** Members from which this incarnation has received records of promises. */
   readonly heardPasts = new Set<NodeId>();
   writable: Writable = { log: true, model: true };
-  /** Another member reported the removal of this one. The log here may end before that entry. */
+  /** Whether another member has reported that this member was removed. The local log may end before that entry. */
   toldRemoved = false;
-  /** Tick at which each removed id was last told of its removal. */
+  /** For each removed id, the tick at which this member last sent it a `removed` message. */
   readonly toldAt = new Map<NodeId, number>();
   outbox = emptyOutbox();
 
@@ -201,7 +217,7 @@ export class MemberState {
     noteConfiguredGenerations(this);
     this.continues = own?.life ?? options.incarnation?.continues ?? 0;
     const lost = this.requiredLogEnd === undefined || isUnknown(this.requiredLogEnd) ? 0 : this.requiredLogEnd.index;
-    // The record holds the first promise of each term; the log holds the acknowledgements after it.
+    // The stored record has the first promise of each term, and the log accounts for the later acknowledgements.
     this.standing = { term: own?.term ?? this.term, index: Math.max(this.log.lastIndex, lost) };
     if (own !== undefined) this.stand(own);
     this.checkRequiredLogEnd();
@@ -222,13 +238,13 @@ export class MemberState {
   }
 
   /**
-   * Whether this member may campaign. It may not before it has applied all committed changes of membership: it would count a
-   * quorum by a configuration that others have already left, and two leaders could commit without a common voter.
+   * Whether this member may campaign. In particular, it must have applied all committed membership changes. Otherwise
+   * it would count votes by an outdated configuration, and two leaders could commit with quorums that do not overlap.
    */
   get electable(): boolean {
     return (
       isVoter(this.configuration, this.id) &&
-      // While the log is replayed, the id may still stand for an earlier generation.
+      // While the log is being replayed, the configuration may still list an earlier generation of this id.
       generationOf(this.configuration, this.id) === this.generation &&
       !this.removed &&
       this.writable.log &&
@@ -239,8 +255,8 @@ export class MemberState {
   }
 
   /**
-   * Time for which a member with a slow disk may fall silent although it works: a checkpoint blocks it for three syncs. The
-   * bound keeps the detection of a dead member from taking much longer than the election that follows.
+   * How long a healthy member with a slow disk may be silent: a checkpoint blocks it for three syncs. The value is
+   * capped, so that detecting a dead member does not take much longer than the election that follows.
    */
   get checkpointTicks(): number {
     return Math.min(3 * this.syncTicks, 10 * this.limits.electionTimeoutTicks);
@@ -250,7 +266,7 @@ export class MemberState {
     return votersOf(this.configuration).filter((id) => id !== this.id);
   }
 
-  /** Checks whether the required log end is reached. Call this whenever the log or the commit index has grown. */
+  /** Clears the required log end if it is reached. Call this whenever the log or the commit index has advanced. */
   checkRequiredLogEnd(): void {
     const { requiredLogEnd, log } = this;
     if (requiredLogEnd === undefined) return;
@@ -264,7 +280,7 @@ export class MemberState {
     return this.lead !== undefined && this.log.commit >= this.lead.termStart;
   }
 
-  /** Whether this member lost an unknown part of its past. */
+  /** Whether this member has lost data and does not know its required log end yet. */
   get isRecovering(): boolean {
     return isUnknown(this.requiredLogEnd);
   }
@@ -297,7 +313,9 @@ export class MemberState {
     this.#follow(leader);
   }
 
-  /** Section 9.6: asks whether an election could be won, without raising the term. */
+  /**
+   * Enters the pre-vote phase, which checks whether an election could be won without raising the term (section 9.6).
+   */
   becomePreCandidate(): void {
     invariant(this.role !== 'leader', 'a leader does not campaign');
     this.#enterTerm(this.term);
@@ -312,7 +330,8 @@ export class MemberState {
     this.role = 'candidate';
     this.#follow(undefined);
     this.vote = this.id;
-    // There may be nobody to ask for a vote.
+    // Record the member's vote for itself as a promise here, because a sole voter sends no vote request that would
+    // record it.
     this.promise({ term: this.term, index: 0 });
     this.selfVote = { term: this.term, number: undefined };
   }
@@ -333,7 +352,8 @@ export class MemberState {
       progress,
       reads: new ReadRounds(limits.pendingReadsMax),
       termStart: log.lastIndex + 1,
-      // Earlier terms may contain a change. Assuming that costs less than searching, and is always safe.
+      // Assume that entries of earlier terms contain a membership change. That is always safe, and cheaper than
+      // searching.
       pendingChangeIndex: log.lastIndex,
       transfer: undefined,
       uncommittedBytes: log.bytesBetween(log.commit, log.lastIndex),
@@ -349,7 +369,9 @@ export class MemberState {
     };
   }
 
-  /** The vote is kept within a term, whatever happens: only a new term clears it. */
+  /**
+   * Resets the election state for `term`, which may be the current term. The vote is cleared only if the term changes.
+   */
   #enterTerm(term: Term): void {
     invariant(term >= this.term, () => `the term would fall from ${this.term} to ${term}`);
     if (term !== this.term) {
@@ -370,9 +392,9 @@ export class MemberState {
   }
 
   /**
-   * Withdraws acknowledgements to the leader of the previous term. If their entries are not yet handed out to be written,
-   * the next leader may replace them in the same turn, and they never reach the disk. An acknowledgement sent after that
-   * turn's write would let the old leader commit a lost entry.
+   * Drops the unsent acknowledgements to the leader of the previous term. If their entries have not been handed to the
+   * driver yet, the new leader may replace them in the same turn, so that they never reach the disk. An acknowledgement
+   * sent after that turn's write would let the old leader commit a lost entry.
    */
   #withdrawAcknowledgements(): void {
     const { outbox } = this;
@@ -385,7 +407,9 @@ export class MemberState {
     this.setLeader(leader);
   }
 
-  /** An earlier leader will hardly answer the requests forwarded to it. */
+  /**
+   * Sets the leader. If it changes, forwarded requests end as `unknown`, because the old leader is unlikely to reply.
+   */
   setLeader(leader: NodeId | undefined): void {
     if (leader !== undefined) {
       this.leaderlessTerms = 0;
@@ -415,7 +439,7 @@ export class MemberState {
   }
 }
 
-/** Whether the message promises that something is durable here. */
+/** Whether the message depends on durable state, and must therefore wait until its Ready is persisted. */
 function promises(message: Message): boolean {
   return message.type === 'vote' || message.type === 'voteReply' || message.type === 'appendReply';
 }

@@ -1,4 +1,4 @@
-/** The status of a member for observers outside the core: a copy, made on request. */
+/** Builds a copy of a member's status for observers outside the core. */
 import { isLearner, isVoter } from './configuration.js';
 import { awaitedEnds } from './data-loss.js';
 import { quorumHasRoom } from './replication.js';
@@ -43,7 +43,7 @@ function membershipOf(s: MemberState): RaftStatus['membership'] {
 function progressOf(s: MemberState): readonly ProgressView[] {
   const views = [...(s.lead?.progress ?? [])].map(([id, progress]) => {
     const view = progress.view(id);
-    // A leader always counts itself as heard.
+    // The leader always counts itself as active.
     return id === s.id
       ? { ...view, recentlyActive: true, silentTicks: 0, stalledTicks: 0, everHeard: true, full: !s.hasRoom }
       : view;

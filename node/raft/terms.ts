@@ -6,13 +6,16 @@ import { answerPreVote, answerVote, heldOffByLease, holdPreVote, learnCommit } f
 import type { MemberState } from './state.js';
 import type { Message } from './types.js';
 
-/** Messages that name a leader, or belong to an election. */
+/** The messages that are subject to the term check: those of replication, heartbeats and elections. */
 export type TermMessage = Exclude<
   Message,
   { readonly type: 'propose' | 'proposeReply' | 'readIndex' | 'readIndexReply' | 'transferLeadership' | 'removed' }
 >;
 
-/** Figure 2, rules for all servers. True when the message is of our term, or asks about a later one. */
+/**
+ * Applies the term check (figure 2, rules for all servers). Returns true if the message should be handled: it is now of
+ * our term, or belongs to a pre-vote for a later term.
+ */
 export function agreeOnTerm(s: MemberState, message: TermMessage): boolean {
   if (message.term > s.term) return laterTerm(s, message);
   if (message.term < s.term) {
@@ -25,7 +28,7 @@ export function agreeOnTerm(s: MemberState, message: TermMessage): boolean {
 function laterTerm(s: MemberState, message: TermMessage): boolean {
   switch (message.type) {
     case 'preVote':
-      // A pre-vote is only a question, and raises no term.
+      // A pre-vote never raises the receiver's term.
       if (!heldOffByLease(s, message)) return true;
       holdPreVote(s, message);
       return false;
@@ -53,14 +56,15 @@ function laterTerm(s: MemberState, message: TermMessage): boolean {
 }
 
 /**
- * Answers a message of an earlier term with our term. With pre-votes, a member does not disturb a leader by an election. So
- * without this answer the old leader would never learn of the newer term, and this member would never follow a leader again.
+ * Replies with our term to a message from an earlier term. Because of pre-vote, this member never disrupts a leader
+ * with an election. Without this reply, the old leader would therefore never learn of the newer term, and this member
+ * would never follow a leader again.
  */
 function earlierTerm(s: MemberState, message: TermMessage): void {
   const to = message.from;
   switch (message.type) {
     case 'heartbeat':
-      // In the lane of the heartbeat, which may be the only one that reaches the old leader.
+      // Reply on the heartbeat's lane, which may be the only one that reaches the old leader.
       s.send({ type: 'heartbeatReply', to });
       return;
     case 'append':
@@ -77,8 +81,8 @@ function earlierTerm(s: MemberState, message: TermMessage): void {
       return;
     case 'preVoteReply':
     case 'voteReply':
-      // Committed entries stay committed in every term. A removed leader may be the only member that knows of a commit, and
-      // its term stays behind ours, because our campaign at its request has raised our own.
+      // A commit index is valid in any term. A removed leader may be the only member that knows of a commit, and its
+      // term stays behind ours, because the campaign that it requested has raised our term.
       learnCommit(s, message);
       return;
     case 'appendReply':

@@ -1,7 +1,7 @@
 /**
- * Leadership transfer (dissertation, section 3.10): the leader refuses proposals while it brings the target up to date, then
- * tells the target to campaign at once. A transfer begins by request, or because a member with a higher priority is healthy
- * and caught up.
+ * Leadership transfer (dissertation, section 3.10): the leader rejects proposals while it brings the target up to date,
+ * and then tells the target to campaign immediately. A transfer starts on request, or when a member with a higher
+ * priority is healthy and caught up.
  */
 import { jointVote } from './quorum.js';
 import type { LeaderState, MemberState } from './state.js';
@@ -47,8 +47,8 @@ function beginTransfer(s: MemberState, lead: LeaderState, target: NodeId): void 
 }
 
 /**
- * Tells the target to campaign once it holds the whole log, because it cannot win earlier. Repeated with each heartbeat,
- * because the message may be lost.
+ * Tells the transfer target to campaign once it has the whole log, because it cannot win before that. This is repeated
+ * with each heartbeat, because the message may be lost.
  */
 export function targetAdvanced(s: MemberState, lead: LeaderState, id: NodeId): void {
   if (lead.transfer?.target !== id) return;
@@ -60,8 +60,8 @@ export function giveUpTransfer(lead: LeaderState): void {
 }
 
 /**
- * Advances by one tick. A transfer that takes longer than an election timeout, plus the two syncs in which a slow target
- * catches up, is given up, and the leader accepts proposals again.
+ * Advances the transfer timer by one tick. A transfer is aborted after an election timeout plus two syncs, which a slow
+ * target needs to catch up. The leader then accepts proposals again.
  */
 export function tickTransfer(s: MemberState, lead: LeaderState): void {
   if (!lead.transfer) return;
@@ -70,8 +70,9 @@ export function tickTransfer(s: MemberState, lead: LeaderState): void {
 }
 
 /**
- * Once per election timeout: hands leadership to the voter with the highest priority above our own, if it has been healthy
- * for a while (heard, following, and holding all committed entries).
+ * Transfers leadership to the healthy voter with the highest priority, if that priority is above the leader's and the
+ * voter has been healthy for a while. A voter is healthy if it is recently active, is replicating, and has all
+ * committed entries. Called once per election timeout.
  */
 export function considerPreferred(s: MemberState, lead: LeaderState): void {
   if (lead.preferredHoldOff > 0) {
@@ -104,7 +105,10 @@ function preferredVoter(s: MemberState, lead: LeaderState): NodeId | undefined {
   return best === s.id ? undefined : best;
 }
 
-/** The most up-to-date voter among those that stay, are heard and have room; the preferred one among equals. */
+/**
+ * Returns the most up-to-date other voter that is in the incoming configuration, is recently active, and has free disk
+ * space. Priority breaks ties.
+ */
 export function mostUpToDate(s: MemberState, lead: LeaderState): NodeId | undefined {
   const rank = (id: NodeId) => ({ match: lead.progress.get(id)?.match ?? 0, priority: s.priorities.get(id) ?? 0 });
   let best: NodeId | undefined;
@@ -122,8 +126,9 @@ export function mostUpToDate(s: MemberState, lead: LeaderState): NodeId | undefi
 }
 
 /**
- * Whether a quorum was heard since the last check (section 6.2). Recovering members do not count, because they acknowledge
- * nothing. If the leader therefore steps down, the others can report where their logs end.
+ * Whether a quorum has been active since the last check (CheckQuorum, section 6.2). Recovering members do not count,
+ * because they acknowledge nothing. If the leader steps down as a result, they can learn their required log end from
+ * the log ends that the other members report.
  */
 export function quorumActive(s: MemberState, lead: LeaderState): boolean {
   const { voters, votersOutgoing } = s.configuration;

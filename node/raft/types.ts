@@ -1,13 +1,13 @@
 /**
- * The types of everything that goes into the Raft core or comes out of it: plain, read-only values, so that a codec can put
- * them on a wire or a disk without knowing the algorithm.
+ * The input and output types of the Raft core. They are plain, read-only values, so that a codec can serialize them for
+ * the network or the disk without knowing the algorithm.
  */
 
-/** Id of a member: 1 to 64 characters of `[A-Za-z0-9_-]`. After a removal it may return in a new generation. */
+/** Id of a member: 1 to 64 characters of `[A-Za-z0-9_-]`. A removed id may be reused in a new generation. */
 export type NodeId = string;
 /** A term: a safe integer, 0 before the first election. */
 export type Term = number;
-/** A position in the log: a safe integer; the first entry has index 1, and 0 stands before it. */
+/** A position in the log, as a safe integer. The first entry has index 1; 0 is the position before it. */
 export type Index = number;
 
 // ---------------------------------------------------------------------------------------------------------------- the log
@@ -22,19 +22,19 @@ export type Entry =
   | { readonly type: 'empty'; readonly term: Term; readonly index: Index };
 
 /**
- * State that must survive a crash beside the log. `commit` may be lost (the member learns it again); `term` and `vote` may
- * not.
+ * State besides the log that must survive a crash. `term` and `vote` must never be lost. `commit` may be lost, because
+ * the member learns it again.
  */
 export interface HardState {
   readonly term: Term;
-  /** The candidate that got this member's vote in `term`; empty before it has voted. */
+  /** The candidate that this member voted for in `term`; empty if it has not voted. */
   readonly vote: NodeId;
   readonly commit: Index;
 }
 
 /**
- * Access to the log on disk. All calls are synchronous and cover the entries acknowledged with `persisted`. The core keeps
- * newer entries and a bounded tail in memory, so reads here are rare.
+ * Read access to the log on disk. All calls are synchronous, and cover the entries that were reported with `persisted`.
+ * The core keeps newer entries and a bounded tail in memory, so it rarely reads from the store.
  */
 export interface LogStore {
   /** The first index in the log: 1 in a new log, one past the compaction point otherwise. */
@@ -42,13 +42,13 @@ export interface LogStore {
   /** The last index in the log; `firstIndex() - 1` for an empty log. */
   lastIndex(): Index;
   /**
-   * The term of an entry, also of `firstIndex() - 1` (0 for index 0); undefined for an entry that is compacted away or
-   * missing.
+   * The term of the entry at `index`, which may also be `firstIndex() - 1`. Index 0 has term 0. Undefined if the entry
+   * is compacted or missing.
    */
   term(index: Index): Term | undefined;
   /**
-   * Entries from `low` up to but not including `high`, at least one, then as many as fit into `bytesMax` of data.
-   * Undefined when `low` has been compacted away.
+   * Returns the entries in [low, high) whose data fits into `bytesMax`, but at least one entry. Undefined if `low` has
+   * been compacted.
    */
   entries(low: Index, high: Index, bytesMax: number): readonly Entry[] | undefined;
 }
@@ -63,8 +63,8 @@ export interface SnapshotMeta {
 // ------------------------------------------------------------------------------------------------------------- membership
 
 /**
- * The voters and learners (dissertation, section 4.3). With `votersOutgoing` not empty the configuration is joint: elections
- * and commitment need a majority of both sets. All lists are sorted and without repetition.
+ * The voters and learners (dissertation, section 4.3). If `votersOutgoing` is not empty, the configuration is joint:
+ * elections and commits need a majority of both voter sets. All lists are sorted and have no duplicates.
  */
 export interface Configuration {
   readonly voters: readonly NodeId[];
@@ -72,9 +72,11 @@ export interface Configuration {
   readonly learners: readonly NodeId[];
   /** Voters of the outgoing set that become learners when the joint configuration is left. */
   readonly learnersNext: readonly NodeId[];
-  /** The leader leaves the joint configuration by itself as soon as entering it has been applied. */
+  /**
+   * Whether the leader leaves the joint configuration automatically, as soon as the change that entered it is applied.
+   */
   readonly autoLeave: boolean;
-  /** Ids of former members; only a change with `readmit` adds one of them again. */
+  /** Ids of removed members. Only a change with `readmit` can add such an id again. */
   readonly removed: readonly NodeId[];
   /** How often each id was readmitted, sorted by id; other ids have generation 0. See `generations.ts`. */
   readonly generations?: readonly { readonly id: NodeId; readonly generation: number }[] | undefined;
@@ -82,46 +84,53 @@ export interface Configuration {
 
 export type MembershipChangeType = 'addVoter' | 'addLearner' | 'remove' | 'update';
 
-/** `addLearner` of a voter demotes it; `addVoter` of a learner promotes it; `update` changes nothing here (see `context`). */
+/**
+ * A change to one member. `addLearner` demotes an existing voter, and `addVoter` promotes an existing learner. `update`
+ * leaves the configuration as it is, and only serves to carry `ConfChange.context`.
+ */
 export interface MembershipChange {
   readonly type: MembershipChangeType;
   readonly id: NodeId;
-  /** With `addLearner`: the id belonged to a removed member, and returns in its next generation. */
+  /** Only with `addLearner`: the id belonged to a removed member, and is added in its next generation. */
   readonly readmit?: true;
 }
 
 /**
- * One change of membership, as one log entry.
- * - `auto`: simple where at most one voter changes, joint with automatic leaving otherwise.
- * - `joint-implicit`: joint, left automatically. `joint-explicit`: joint, left by a change with `leave-joint`.
- * - `leave-joint`: `changes` is empty.
+ * A membership change, stored as one log entry. `transition` selects how it takes effect:
+ * - `auto`: a simple change if at most one voter changes, otherwise like `joint-implicit`.
+ * - `joint-implicit`: enters a joint configuration, which the leader leaves automatically.
+ * - `joint-explicit`: enters a joint configuration, which lasts until a `leave-joint` change.
+ * - `leave-joint`: leaves the joint configuration; `changes` is empty.
  */
 export interface ConfChange {
   readonly changes: readonly MembershipChange[];
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit' | 'leave-joint';
-  /** Data that the state machine keeps with the members (addresses, names); the core only carries it. */
+  /** Data that the state machine stores about the members (addresses, names). It is opaque to the core. */
   readonly context?: Uint8Array;
 }
 
 // --------------------------------------------------------------------------------------------------------------- messages
 
-/** The last known promises of a member: its newest incarnation that has sent a message, and the term and log index it promised last. */
+/**
+ * A record of one member, used to detect data loss: the newest incarnation that has sent a message, and the term and
+ * index of the member's last promise. A promise is a vote or an acknowledgement of entries.
+ */
 export interface KnownPast {
   readonly id: NodeId;
   /** The generation of the id that this record is about; absent for 0. */
   readonly generation?: number | undefined;
-  /** The number of an incarnation, which rises with each start of the member. `life` is its stored name. */
+  /** The newest known incarnation number, which increases with each start of the member. `life` is the stored name. */
   readonly life: number;
-  /** The newest incarnation before `life` that has promised something; 0 if none is known. */
+  /** The newest incarnation before `life` that made a promise; 0 if none is known. */
   readonly before: number;
-  /** Set while `life` itself has promised nothing, as far as is known. */
+  /** Set if no promise of the incarnation `life` is known. */
   readonly isSilent?: true | undefined;
   readonly term: Term;
   /** The last index that the member acknowledged in that term; 0 if it only voted. */
   readonly index: Index;
 }
 
-/** The sender's record of the other members; absent in messages of older versions. See `data-loss.ts`. */
+/** The sender's records of the other members; absent in messages from older versions. See `data-loss.ts`. */
 interface Memory {
   readonly pasts?: readonly KnownPast[] | undefined;
 }
@@ -129,16 +138,21 @@ interface Memory {
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Incarnation of the sender; absent if incarnations are not counted. */
+  /** Incarnation of the sender; absent if incarnations are not tracked. */
   readonly incarnation?: number;
   /** Generations of the sender and of the receiver; absent means 0. */
   readonly generation?: number;
   readonly toGeneration?: number;
-  /** The sender's term. `preVote` and a granted `preVoteReply` carry the term that the candidate would begin instead. */
+  /**
+   * The sender's term. `preVote` and a granted `preVoteReply` instead carry the term that the candidate would start.
+   */
   readonly term: Term;
 }
 
-/** One confirmation round of reads. Each context is unique for ever: a term has one leader, and the leader counts its rounds. */
+/**
+ * Identifies the heartbeat round that confirms a batch of reads. A context is never reused, because a term has one
+ * leader and that leader numbers its rounds.
+ */
 export interface ReadContext {
   readonly leader: NodeId;
   readonly term: Term;
@@ -146,8 +160,9 @@ export interface ReadContext {
 }
 
 /**
- * The commit index travels with elections. A member that a change of membership took out of the quorum may refuse its vote
- * for ever (its log is longer) and not campaign either, but it can still report that the change is committed.
+ * The sender's commit index, carried by election messages. A member that a membership change removed from the voters
+ * cannot campaign, and may reject every vote because its log is longer. The hint lets it still tell the candidate that
+ * the change is committed.
  */
 interface CommitHint {
   readonly commit: Index;
@@ -165,7 +180,7 @@ export type PreVoteReply = Envelope &
   Memory & { readonly type: 'preVoteReply'; readonly granted: boolean };
 export type Vote = VoteRequest & {
   readonly type: 'vote';
-  /** The leader asked for this election (transfer), so the lease of a living leader does not hold it off. */
+  /** Set if the leader requested this election for a leadership transfer. Voters then disregard the leader's lease. */
   readonly transfer: boolean;
 };
 export type VoteReply = Envelope & CommitHint & { readonly type: 'voteReply'; readonly granted: boolean };
@@ -178,10 +193,11 @@ export type Append = Envelope & {
   readonly commit: Index;
 };
 /**
- * The answer to an append, or to a heartbeat by a member that has lost entries (`RequiredLogEnd`). Accepted: `index` is the last
- * index known to agree with the leader's log. Rejected: `index` is the `prevIndex` that did not fit, and the hint is the
- * latest place at which the two logs might still agree. Rejected with `index` 0 and a hint: the follower lost entries, so
- * its earlier acknowledgements no longer count.
+ * The reply to an append. A member that has lost entries (see `RequiredLogEnd`) also sends it in reply to a heartbeat.
+ * - Accepted: `index` is the last index that is known to match the leader's log.
+ * - Rejected: `index` is the `prevIndex` that did not match, and the hint is the last position at which the two logs
+ *   may still match.
+ * - Rejected with `index` 0 and a hint: the follower has lost entries, so its earlier acknowledgements no longer count.
  */
 export type AppendReply = Envelope & {
   readonly type: 'appendReply';
@@ -194,27 +210,29 @@ export type AppendReply = Envelope & {
 export type Heartbeat = Envelope &
   Memory & {
     readonly type: 'heartbeat';
-    /** The commit index, never beyond the last entry that this follower is known to hold. */
+    /** The commit index, capped at the last entry that this follower is known to have. */
     readonly commit: Index;
     readonly readContext?: ReadContext | undefined;
     /**
-     * For a recovering member in its present incarnation: the entry was committed without its help, and this entry becomes
-     * its required log end.
+     * The required log end for a follower that is recovering in the incarnation `life`. The entry at `index` was
+     * committed without that follower's acknowledgement.
      */
     readonly owed?: { readonly life: number; readonly index: Index } | undefined;
   };
 export type HeartbeatReply = Envelope & {
   readonly type: 'heartbeatReply';
   readonly readContext?: ReadContext | undefined;
-  /** The follower stores no new command, see {@link Writable}; members of earlier versions leave it out. */
+  /**
+   * Set if the follower's disk is too full to store new commands; see {@link Writable}. Older versions never set it.
+   */
   readonly full?: true | undefined;
-  /** The follower lost part of its past, and acknowledges nothing until the leader has named its required log end. */
+  /** Set if the follower is recovering from data loss. It acknowledges nothing until it knows its required log end. */
   readonly isDoubtful?: true | undefined;
 };
 
 /**
- * Leader to follower: the next entries you need are compacted away, so fetch a snapshot that stands at `index` or later. Its
- * data travels outside the core; when the snapshot is staged, the follower calls `installSnapshot`.
+ * Tells a follower that the entries it needs are compacted, and that it must fetch a snapshot at `index` or later. The
+ * data is transferred outside the core. When the snapshot is staged, the follower calls `installSnapshot`.
  */
 export type SnapshotOffer = Envelope & {
   readonly type: 'snapshot';
@@ -222,13 +240,13 @@ export type SnapshotOffer = Envelope & {
   readonly snapshotTerm: Term;
 };
 
-/** Leader to follower: campaign now. */
+/** Tells a follower to campaign immediately. */
 export type TimeoutNow = Envelope & { readonly type: 'timeoutNow' };
 
-/** Follower to leader: append these, and answer. */
+/** A proposal that a follower forwards to the leader. */
 export type Propose = Envelope & {
   readonly type: 'propose';
-  /** Id made by the sender's core, unique for ever; it is not the id that the caller chose. */
+  /** A unique id generated by the sender's core. It is not the id that the caller passed to `propose`. */
   readonly proposalId: string;
   readonly data: readonly Uint8Array[];
 };
@@ -238,7 +256,7 @@ export type ProposeReply = Envelope & {
   readonly result: Appended | Refusal<ProposeRefusalCode>;
 };
 
-/** Follower to leader: up to which index must I have applied, for a read that begins now to be linearizable? */
+/** Asks the leader for the index that the follower must apply before it can serve a linearizable read. */
 export type ReadIndexRequest = Envelope & { readonly type: 'readIndex'; readonly requestId: string };
 export type ReadIndexReply = Envelope & {
   readonly type: 'readIndexReply';
@@ -246,10 +264,10 @@ export type ReadIndexReply = Envelope & {
   readonly result: { readonly ok: true; readonly index: Index } | Refusal<ReadRefusalCode>;
 };
 
-/** Follower to leader: hand leadership to `target`. */
+/** A follower's request that the leader transfer leadership to `target`. */
 export type TransferLeadership = Envelope & { readonly type: 'transferLeadership'; readonly target: NodeId };
 
-/** Any member to a removed member that does not know of its removal. `index`: the sender has applied at least this far. */
+/** Notifies a member that it has been removed. Any member may send it. `index` is the sender's applied index. */
 export type Removed = Envelope & { readonly type: 'removed'; readonly index: Index };
 
 export type Message =
@@ -275,22 +293,24 @@ export type Message =
 export type Refusal<Code extends string> = {
   readonly ok: false;
   readonly code: Code;
-  /** The cause, in one sentence. */
+  /** The reason, in one sentence. */
   readonly message: string;
   /** The leader, if known and useful to the caller. */
   readonly leader?: NodeId;
 };
 
 export type ProposeRefusalCode =
-  /** No leader is known, or only the leader can do this and this member is a follower. */
+  /** No leader is known, or the request requires the leader and this member is a follower. */
   | 'not-leader'
-  /** The bound on uncommitted bytes, or on forwarded proposals without an answer, is reached: try again later. */
+  /** The limit on uncommitted bytes or on unanswered forwarded proposals is reached. Retry later. */
   | 'overloaded'
-  /** Leadership is being handed over: try again shortly. */
+  /** A leadership transfer is in progress. Retry shortly. */
   | 'transferring'
   /** One entry is larger than `proposalBytesMax`. */
   | 'too-large'
-  /** The disk of the leader, or of so many voters that nothing can be committed, is full: see {@link Writable}. */
+  /**
+   * The leader's disk is full, or so many voters' disks are full that nothing can be committed. See {@link Writable}.
+   */
   | 'storage-full'
   /** This member has been removed. */
   | 'removed';
@@ -299,12 +319,12 @@ export type ProposeRefusalCode =
 export type Appended = {
   readonly ok: true;
   readonly term: Term;
-  /** The index of the first entry; the others follow it without a gap. */
+  /** The index of the first entry. The other entries follow consecutively. */
   readonly index: Index;
 };
 /** Appended to the log of this member, which is the leader. */
 export type ProposalAccepted = Appended & { readonly forwarded: false };
-/** Sent to the leader; the answer comes in `Ready.proposalResults`, exactly once. */
+/** Forwarded to the leader. The result appears in `Ready.proposalResults` exactly once. */
 export type ProposalForwarded = { readonly ok: true; readonly forwarded: true; readonly leader: NodeId };
 export type ProposeResult = ProposalAccepted | ProposalForwarded | Refusal<ProposeRefusalCode>;
 
@@ -312,32 +332,35 @@ export type ConfChangeRefusalCode =
   | ProposeRefusalCode
   /** An earlier change is not applied yet, or the configuration is joint. */
   | 'change-pending'
-  /** This leader has not committed an entry of its own term yet (the rule of 2015). */
+  /** This leader has not yet committed an entry of its own term (Ongaro's correction of 2015). */
   | 'no-commit-in-term'
   /** The change is not possible; `message` says why. */
   | 'invalid-change';
 export type ConfChangeResult = Appended | Refusal<ConfChangeRefusalCode>;
 
 export type ReadRefusalCode = 'not-leader' | 'overloaded' | 'removed';
-/** Accepted: the answer comes in `Ready.readResults`, exactly once. */
+/** If the request is accepted, its result appears in `Ready.readResults` exactly once. */
 export type ReadIndexResult = { readonly ok: true } | Refusal<ReadRefusalCode>;
 
 export type TransferRefusalCode =
   | 'not-leader'
   | 'removed'
-  /** The target is no voter, or is leaving. */
+  /** The target is not a voter, or is a voter only in the outgoing configuration. */
   | 'invalid-target'
-  /** Another transfer is under way. */
+  /** Another transfer is in progress. */
   | 'transferring';
 export type TransferResult = { readonly ok: true; readonly forwarded: boolean } | Refusal<TransferRefusalCode>;
 
-/** Outcome of a forwarded proposal. `unknown`: the leader went away; retry with the same request id inside the data. */
+/**
+ * Outcome of a forwarded proposal. `unknown` means that the leader changed or did not reply in time. The caller should
+ * then retry with the same request id inside the data.
+ */
 export interface ProposalResult {
   readonly proposalId: string;
   readonly result: Appended | Refusal<ProposeRefusalCode | 'unknown'>;
 }
 
-/** A read may be answered from the state machine once `index` has been applied. */
+/** Outcome of `readIndex`. The read may be served from the state machine once `index` has been applied. */
 export interface ReadResult {
   readonly requestId: string;
   readonly result: { readonly ok: true; readonly index: Index } | Refusal<ReadRefusalCode | 'unknown'>;
@@ -345,42 +368,48 @@ export interface ReadResult {
 
 // ------------------------------------------------------------------------------------------------------------------ ready
 
-/** Work for the driver. The contract in `index.ts` gives the order. */
+/** Work for the driver. `index.ts` documents the order in which it must be done. */
 export interface Ready {
-  /** Counts up from 1. */
+  /** Sequence number, starting at 1. */
   readonly number: number;
-  /** To be stored, when it changed. */
+  /** The hard state to store; absent if there is no need to store it. */
   readonly hardState?: HardState;
-  /** To be stored. In the same transaction, the store deletes its entries at or after the first of these. */
+  /**
+   * Entries to store. In the same transaction, the store must delete its entries from the first of these indexes
+   * onward.
+   */
   readonly entries: readonly Entry[];
-  /** To be installed whole in place of log and state machine, before `entries`. */
+  /** A snapshot to install before `entries` are stored. It replaces both the log and the state machine. */
   readonly snapshot?: SnapshotMeta;
-  /** To be stored when it changed: the required log end of this member, or null once it is reached. */
+  /** The required log end to store, or null if this member has none. Absent if there is no need to store it. */
   readonly requiredLogEnd?: RequiredLogEnd | null;
-  /** To be stored with the next write: the record of the members' promises, its own among them. */
+  /** The records of all members' promises, including this member's own, to store with the next write. */
   readonly pasts?: readonly KnownPast[];
-  /** The disk must be synced before `persisted`. False when nothing changed but the commit index. */
+  /** Whether the disk must be synced before `persisted` is called. False if only the commit index changed. */
   readonly mustSync: boolean;
-  /** May be sent at once, before anything is stored. */
+  /** Messages that may be sent immediately, before anything is stored. */
   readonly messages: readonly Message[];
-  /** To be sent only when this Ready is durable, because these messages promise that. */
+  /** Messages that claim that data is stored. They must not be sent until this Ready is durable. */
   readonly messagesAfterPersist: readonly Message[];
-  /** Durable here and committed everywhere: to be applied, in order. */
+  /** Entries that are committed, and durable on this member. They must be applied in order. */
   readonly committedEntries: readonly Entry[];
   readonly readResults: readonly ReadResult[];
   readonly proposalResults: readonly ProposalResult[];
-  /** This member needs a snapshot: fetch one from the leader. Repeated until the snapshot has been installed. */
+  /** Set if this member must fetch a snapshot from the leader. Repeated until the snapshot has been installed. */
   readonly snapshotOffer?: {
     readonly leader: NodeId;
     readonly generation?: number;
     readonly index: Index;
     readonly term: Term;
   };
-  /** When role, leader or term changed since the last Ready. */
+  /** Set if the role, the leader or the term has changed since the last Ready. */
   readonly leadership?: Leadership;
   /** This member has been removed from the cluster; reported once. */
   readonly removed?: { readonly by: NodeId; readonly index: Index };
-  /** A later incarnation of this member has sent messages: stop this process. The next incarnation must begin after that one. */
+  /**
+   * The number of a later incarnation of this member that has sent messages. The driver must stop this process, and the
+   * next incarnation must have a higher number.
+   */
   readonly supersededBy?: number;
 }
 
@@ -389,7 +418,7 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 export interface Leadership {
   readonly role: Role;
   readonly term: Term;
-  /** Undefined while there is none. */
+  /** Undefined if no leader is known. */
   readonly leader: NodeId | undefined;
 }
 
@@ -404,21 +433,21 @@ export interface ProgressView {
   readonly match: Index;
   readonly next: Index;
   readonly learner: boolean;
-  /** Whether the leader heard from it within the last election timeout. */
+  /** Whether the leader has heard from this member within the last election timeout. */
   readonly recentlyActive: boolean;
   /** Ticks since the last message from this member, or since the election of the leader. */
   readonly silentTicks: number;
-  /** Whether the leader has heard from it at all since the election. */
+  /** Whether the leader has heard from this member at all since the election. */
   readonly everHeard: boolean;
   readonly inflightMessages: number;
   readonly inflightBytes: number;
-  /** Whether the leader waits for an answer before it sends more. */
+  /** Whether the leader must wait for a reply before it sends more entries. */
   readonly paused: boolean;
   /** The index of the snapshot offered to this member; 0 if none. */
   readonly pendingSnapshot: Index;
-  /** Whether the member reports that it stores no new command. */
+  /** Whether the member reports that its disk is too full to store new commands. */
   readonly full: boolean;
-  /** Ticks since the member's acknowledgements last moved, or covered the whole log. */
+  /** Ticks since the member last acknowledged a new entry, or acknowledged the whole log. */
   readonly stalledTicks: number;
   /** Whether the member was offered a snapshot, and has not reached the commit index since. */
   readonly isCatchingUp: boolean;
@@ -439,19 +468,22 @@ export interface RaftStatus {
   readonly lastTerm: Term;
   readonly firstIndex: Index;
   readonly configuration: Configuration;
-  /** Learner, voter (of either half), or neither. */
+  /** This member's place in the configuration. `voter` covers both halves of a joint configuration. */
   readonly membership: 'voter' | 'learner' | 'none' | 'removed';
-  /** A change of membership that is not applied yet; 0 when there is none. Known to the leader only. */
+  /** Leader only: the index of a membership change that is not applied yet; 0 if there is none. */
   readonly pendingChangeIndex: Index;
   readonly transferTarget: NodeId | undefined;
   readonly uncommittedBytes: number;
-  /** Leader only: ticks for which entries have waited while nothing was committed. */
+  /**
+   * Leader only: the number of ticks for which there have been uncommitted entries and the commit index has not
+   * advanced.
+   */
   readonly stalledTicks: number;
-  /** Ticks since the last message from the leader; meaningful only on a follower that knows one. */
+  /** Ticks since the last message from the leader. Meaningful only on a follower that knows a leader. */
   readonly leaderSilentTicks: number;
   /** The configured intervals, and the duration of a slow sync; see `setSyncTicks`. */
   readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & { readonly syncTicks: number };
-  /** Leader only: whether the voters that take new commands are a quorum. */
+  /** Leader only: whether the voters with free disk space form a quorum. */
   readonly quorumHasRoom: boolean;
   /** See `RaftCore.waitsFor`. */
   readonly waitsFor: readonly NodeId[];
@@ -462,10 +494,13 @@ export interface RaftStatus {
 // ---------------------------------------------------------------------------------------------------------------- options
 
 /**
- * The required log end of a member that lost entries which it may have acknowledged. The member must first hold a log at least as up to date
- * (section 3.6.1) as one that ends with `index` in `term`. Until then, or until it knows `index` to be committed, the member
- * does not campaign, and votes only for a candidate that holds such a log. If the member cannot know what it lost, a leader
- * names the required log end: see `data-loss.ts`. docs/raft.md has the argument.
+ * The position that a member's log must reach after the member has lost entries that it may have acknowledged. The log
+ * must become at least as up to date (section 3.6.1) as a log that ends with `index` in `term`. Until then, or until
+ * the member learns that `index` is committed, it does not campaign, and votes only for candidates that have such a
+ * log.
+ *
+ * If the member cannot tell which entries it lost, it learns its required log end from the other members; see
+ * `data-loss.ts`. docs/raft.md explains why this is safe.
  */
 export interface RequiredLogEnd {
   readonly index: Index;
@@ -473,11 +508,15 @@ export interface RequiredLogEnd {
 }
 
 /**
- * Whether the disk has room. While the *log* cannot be written, this member takes no proposal and no new entry, does not
- * campaign and grants no pre-vote, because each of these would lead to a promise that it cannot keep. Heartbeats, reads and
- * handing leadership over go on, because they promise nothing. While only the *model* cannot be written, the member still
- * votes, and stores the entry with which a new leader begins its term, so that reads are answered. But it takes no proposal,
- * no new command of its leader, and no leadership that is offered.
+ * Whether the log and the model can be written, or the disk is too full for that.
+ *
+ * While the *log* cannot be written, this member accepts no proposals or new entries, does not campaign, and grants no
+ * pre-votes, because each of these would lead to a promise that it cannot store. Heartbeats, reads and transferring
+ * leadership to another member still work, because they promise nothing.
+ *
+ * While only the *model* cannot be written, the member still votes, and it stores the first entry of a new leader's
+ * term so that the leader can serve reads. It does not accept proposals, new commands from the leader, or a transfer of
+ * leadership to itself.
  */
 export interface Writable {
   readonly log: boolean;
@@ -489,16 +528,19 @@ export interface RaftOptions {
   /** The generation in which this directory joined; absent for 0. */
   readonly generation?: number | undefined;
   readonly log: LogStore;
-  /** The hard state stored last; absent on a first start. */
+  /** The last stored hard state; absent on the first start. */
   readonly hardState?: HardState;
   /** Applied index of the state machine, and its configuration at that index. */
   readonly applied: Index;
   readonly configuration: Configuration;
-  /** The required log end stored last; see `RequiredLogEnd`. */
+  /** The last stored required log end; see `RequiredLogEnd`. */
   readonly requiredLogEnd?: RequiredLogEnd;
-  /** The number of the incarnation that begins, and of the previous incarnation on this disk; see `data-loss.ts`. Absent: incarnations are not counted. */
+  /**
+   * The number of the incarnation that is starting, and in `continues` the number of the previous incarnation on this
+   * disk. If absent, incarnations are not tracked. See `data-loss.ts`.
+   */
   readonly incarnation?: { readonly number: number; readonly continues: number };
-  /** The stored record of other members' promises. */
+  /** The stored records of the members' promises. */
   readonly pasts?: readonly KnownPast[];
   /** A random number in [0, 1). The core has no other source of randomness. */
   readonly random: () => number;
@@ -508,111 +550,133 @@ export interface RaftOptions {
 }
 
 export interface RaftLimits {
-  /** A leader sends a heartbeat every so many ticks. */
+  /** Ticks between two heartbeats of the leader. */
   readonly heartbeatTicks: number;
-  /** Without a leader, an election starts after this many ticks up to (not including) twice as many. */
+  /**
+   * The minimum election timeout. The actual timeout is random, from this value up to (but not including) twice this
+   * value.
+   */
   readonly electionTimeoutTicks: number;
-  /** Bound on the additional wait after several terms in a row without a leader; 0: elections do not back off. */
+  /** Maximum additional wait after several consecutive terms without a leader; 0 disables the backoff. */
   readonly electionBackoffTicksMax: number;
-  /** An idle follower is asked for an acknowledgement after five election timeouts, or after this time if that is shorter. */
+  /**
+   * The leader asks an idle follower to acknowledge an empty append after five election timeouts, or after this many
+   * ticks if that is sooner.
+   */
   readonly proofTicksMax: number;
   /**
-   * Ticks between two notices of a new commit index to a follower; 0: at once. More ticks save a message for each commit, and
-   * let followers apply in batches. Forwarded proposals and changes of membership never wait.
+   * Ticks between two commit notices, which tell a follower of a new commit index; 0 sends them immediately. A higher
+   * value saves a message per commit, and lets followers apply entries in batches. Commits of forwarded proposals and
+   * of membership changes are always announced immediately.
    */
   readonly commitNoticeTicks: number;
-  /** Data in one append message. At least one entry is always sent. */
+  /** Maximum size of the entries in one append. At least one entry is always sent. */
   readonly appendBytesMax: number;
-  /** Appends to one follower without an answer. */
+  /** Maximum number of unacknowledged appends to one follower. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Data that the leader has appended and that is not committed yet. */
+  /** Maximum size of the uncommitted entries on the leader. */
   readonly uncommittedBytesMax: number;
-  /** Data of one entry. */
+  /** Maximum size of one entry's data. */
   readonly proposalBytesMax: number;
-  /** Data in `committedEntries` of one Ready. */
+  /** Maximum size of `committedEntries` in one Ready. */
   readonly committedBytesMax: number;
-  /** Applied entries kept in memory for followers that lag a little. */
+  /** Size of the applied entries that are kept in memory for followers that lag slightly. */
   readonly tailBytesMax: number;
-  /** Reads that may wait for an answer. */
+  /** Maximum number of pending reads. */
   readonly pendingReadsMax: number;
-  /** Forwarded proposals that may wait for an answer. */
+  /** Maximum number of forwarded proposals that wait for the leader's reply. */
   readonly forwardedProposalsMax: number;
 }
 
 /**
- * The interface of the class `Raft`. No call waits, reads a clock or does I/O. `InvariantViolation` is the only exception:
- * after it the driver must stop this member.
+ * The interface of the class `Raft`. No method blocks, reads a clock or does I/O. The only error that is thrown is
+ * `InvariantViolation`, after which the driver must stop this member.
  */
 export interface RaftCore {
-  /** Takes a message from another member. An invalid message is ignored and never throws. */
+  /** Handles a message from another member. An invalid message is ignored, and never causes an exception. */
   step(message: Message): void;
   /** Advances the clock of the core by one tick. */
   tick(): void;
   /**
-   * Number of ticks, at least 1, until a heartbeat, commit notice or election may be due if no input arrives. Other timeouts may
-   * be noticed that much later.
+   * Returns the number of ticks (at least 1) until a heartbeat, commit notice or election may be due, if no input
+   * arrives. A driver that sleeps for that long may detect other timeouts up to that much later.
    */
   quietTicks(): number;
-  /** Appends (leader) or forwards (follower) entries with this data, all or none. `proposalId`: needed to forward. */
+  /**
+   * Proposes one entry for each element of `data`; either all are accepted or none. A leader appends them. A follower
+   * forwards them, and reports the result under `proposalId`.
+   */
   propose(data: readonly Uint8Array[], proposalId: string): ProposeResult;
-  /** Leader only. */
+  /** Proposes a membership change. Leader only. */
   proposeConfChange(change: ConfChange): ConfChangeResult;
   readIndex(requestId: string): ReadIndexResult;
-  /** `target`: a voter, or undefined for whichever voter is most up to date. */
+  /** Transfers leadership to the voter `target`, or by default to the most up-to-date voter. */
   transferLeadership(target?: NodeId): TransferResult;
-  /** Begins an election now (tests, and the operator's last resort). Does nothing on a member that may not lead. */
+  /**
+   * Starts an election immediately, for tests and as an operator's last resort. Does nothing if this member may not
+   * campaign.
+   */
   campaign(): void;
   /**
-   * Leader only: tells this voter to campaign now, whether or not it is known to hold the whole log. If that voter loses, this
-   * member lets the others campaign first.
+   * Leader only: tells the voter `id` to campaign immediately, even if it is not known to have the whole log. If that
+   * voter loses, this member delays its own campaign so that the others go first.
    */
   yieldTo(id: NodeId): void;
-  /** The transport could not reach this member: stop sending ahead, and probe. */
+  /**
+   * Reports that the transport could not reach the member `id`. The leader stops pipelining appends to it, and probes.
+   */
   reportUnreachable(id: NodeId): void;
-  /** Tells the leader how fetching a snapshot ended on this member. */
+  /** Reports to the leader whether the member `id` has fetched its snapshot. */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void;
   /**
-   * Offers a staged and checked snapshot. Returns false if the snapshot is not newer than the log here, and may be thrown
-   * away.
+   * Offers a staged and verified snapshot to the core. Returns false if the core does not install it, for example
+   * because the log already covers it. The snapshot may then be discarded.
    */
   installSnapshot(meta: SnapshotMeta): boolean;
   setPriorities(priorities: ReadonlyMap<NodeId, number>): void;
   /**
-   * Reports how long a sync takes on the slowest member; 0 while all are fast. Elections and transfers of leadership wait for
-   * syncs, so they get this much more time. A leader with a fast disk is missed as soon as ever.
+   * Reports how long a sync takes on the slowest member; 0 if all disks are fast. Elections and leadership transfers
+   * wait for syncs, so their timeouts are extended accordingly. The failure of a leader with a fast disk is still
+   * detected after the normal timeout.
    */
   setSyncTicks(ticks: number): void;
   /** Reports whether the disk has room; see {@link Writable}. */
   setWritable(writable: Writable): void;
   /** The required log end of this member; see `RequiredLogEnd`. */
   readonly requiredLogEnd: RequiredLogEnd | undefined;
-  /** Whether this member lost an unknown part of its past. Such a member neither votes nor acknowledges. */
+  /**
+   * Whether this member has lost data and does not know its required log end yet. It then neither votes nor
+   * acknowledges.
+   */
   readonly isRecovering: boolean;
-  /** On a recovering member without a leader: the members that have not yet reported where their log ends. */
+  /**
+   * If this member is recovering and has no leader, returns the members that have not yet reported the end of their
+   * log.
+   */
   waitsFor(): readonly NodeId[];
-  /** Whether this member has voted or acknowledged during this incarnation. */
+  /** Whether this member has voted or acknowledged entries in this incarnation. */
   readonly hasPromised: boolean;
   /**
-   * How often this voter learned of a lost past only after it had voted or acknowledged during this incarnation. Those promises may
-   * have elected a leader that lacks committed entries, which nothing in the core can repair.
+   * The number of times that this voter detected data loss only after it had voted or acknowledged entries in this
+   * incarnation. Those promises may have elected a leader that lacks committed entries, which the core cannot repair.
    */
   readonly lateRecoveries: number;
   /** Whether `ready` would return work. */
   hasReady(): boolean;
   /**
-   * Takes the next work for the driver; undefined if there is none. Readies may overlap: the next may be taken before the
-   * last is persisted.
+   * Returns the next work for the driver, or undefined if there is none. Readies may overlap: the driver may call this
+   * again before the previous Ready is persisted.
    */
   ready(): Ready | undefined;
   /** Reports that the contents of this Ready (and of all before it) are durable. */
   persisted(ready: Ready): void;
   /** Reports that the state machine has applied entries up to this index. */
   applied(index: Index): void;
-  /** `persisted`, then `applied` for its committed entries. */
+  /** Calls `persisted`, and then `applied` for the Ready's committed entries. */
   advance(ready: Ready): void;
   status(): RaftStatus;
-  /** Parts of the status that cost nothing to read, for hot paths. */
+  /** The following status fields are cheap to read, for use on hot paths. */
   readonly id: NodeId;
   readonly role: Role;
   readonly term: Term;
