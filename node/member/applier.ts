@@ -1,6 +1,6 @@
 /**
- * Applies committed entries to the model, in order, and reports each entry once. Three things interrupt this: a restore
- * exchanges the model, a snapshot replaces it, and a full disk takes back what was not written yet.
+ * Applies committed entries to the model in order, and reports each entry exactly once. Three things interrupt this: a
+ * restore swaps the model, a snapshot replaces it, and a full disk rolls back the changes that were not yet written.
  */
 import { QuorateError } from '../../messaging/errors.js';
 import type { VersionRange } from '../../messaging/protocol.js';
@@ -33,22 +33,27 @@ export interface ApplierOptions {
   readonly protocol: VersionRange;
   readonly fullDisk: FullDisk;
   readonly core: () => Raft;
-  /** Offers a snapshot to the core, which takes it if its log ends earlier. */
+  /**
+   * Offers a snapshot to the core. Returns true if the core accepts it, because the log does not cover the snapshot.
+   */
   readonly offer: (snapshot: StagedSnapshot['snapshot']) => boolean;
   readonly counters: { committed: number; snapshotsInstalled: number };
-  /** Entries that the model holds now and did not hold before. */
+  /** Called with the entries that were applied for the first time. */
   readonly applied: (entries: readonly AppliedEntry[]) => void;
-  /** A snapshot has replaced the model, which stands at `index` now. */
+  /** Called when a snapshot at `index` has replaced the model. */
   readonly replaced: (index: Index) => void;
   readonly compacted: (firstIndex: Index) => void;
   readonly answerReads: () => void;
-  /** Runs work that may fail; the member then stops. `guard` also begins a turn if the work gives reason for one. */
+  /**
+   * Runs work, and stops the member if the work throws. `guard` does the same, and then schedules a turn if one is
+   * needed.
+   */
   readonly attempt: (work: () => void) => void;
   readonly guard: (work: () => void) => void;
   readonly failed: (error: unknown) => void;
 }
 
-/** Bytes of log entries read at a time when entries are applied again. */
+/** Maximum size of the entries that are read from the log at a time during a replay. */
 const replayBytesMax = 1 << 20;
 
 export class Applier {
@@ -56,12 +61,12 @@ export class Applier {
   readonly #fullDisk: FullDisk;
   readonly #watchers = new IndexWatchers();
   readonly #compaction: Compaction;
-  /** The last committed entry from the core, and the last one that was applied and reported. */
+  /** The last committed index received from the core, and (`#told`) the last index that was applied and reported. */
   #committed: Index;
   #told: Index;
   /** A restore in progress. Entries after it are applied when it has finished. */
   readonly #switch: RestoreSwitch;
-  /** Whether entries that arrived during a restore are being applied from the log. */
+  /** Whether the entries that were committed during a restore are being applied from the log. */
   #catchingUp = false;
   #staged: StagedSnapshot | undefined;
 
@@ -92,17 +97,20 @@ export class Applier {
     });
   }
 
-  /** The position of the model itself, which falls back when its transaction could not be written. */
+  /** The index of the model itself. It moves back if the model's transaction could not be written. */
   get appliedIndex(): Index {
     return this.#options.storage.model.meta()?.position.index ?? 0;
   }
 
-  /** The last entry that was applied and reported. */
+  /** The last index that was applied and reported. */
   get toldIndex(): Index {
     return this.#told;
   }
 
-  /** The last entry that the model may hold now: the last committed one, or the one before a restore in progress. */
+  /**
+   * The highest index that can be applied now: the commit index or, during a restore, the index before the restore
+   * entry.
+   */
   get reachableIndex(): Index {
     return this.#switch.standsAt ?? this.#committed;
   }
@@ -123,7 +131,7 @@ export class Applier {
     const last = ready.committedEntries.at(-1);
     if (last !== undefined) this.#committed = last.index;
     this.#noticeFallBack();
-    // During a restore, new committed entries wait in the log.
+    // During a restore, newly committed entries stay in the log and are applied later.
     if (this.#switch.standsAt === undefined && !this.#catchingUp)
       this.#applyInOrder(ready.committedEntries, (part) => this.#applyParts(part));
     this.#fullDisk.gather();
@@ -131,8 +139,8 @@ export class Applier {
   }
 
   /**
-   * Applies entries up to a restore, which takes longer than a turn. Returns false at a restore; the entries after it are
-   * applied when it is done.
+   * Applies entries until it reaches a restore entry, which takes longer than a turn. Returns false if it stopped at a
+   * restore. The remaining entries are applied when the restore has finished.
    */
   #applyInOrder(entries: readonly Entry[], apply: (part: readonly Entry[]) => void): boolean {
     let from = 0;
@@ -166,14 +174,14 @@ export class Applier {
     const last = entries.at(-1);
     if (last === undefined) return;
     const outcomes = applyBatch(this.#options.storage.model, entries, this.#options.protocol);
-    // Entries that the model had applied before a restart come first, and have no outcome.
+    // Entries that the model had already applied before a restart come first, and have no outcome.
     const skipped = entries.length - outcomes.length;
     const applied = outcomes.map((outcome, place) => ({
       index: outcome.index,
       term: entries[skipped + place]?.term ?? 0,
       outcome,
     }));
-    // Report each entry once, however often the model had to apply it.
+    // Report each entry only once, even if the model had to apply it again after a rollback.
     const news = applied.filter(({ index }) => index > this.#told);
     if (last.index > this.#told) {
       this.#options.counters.committed += last.index - this.#told;
@@ -185,16 +193,20 @@ export class Applier {
     this.#watchers.reached(last.index);
   }
 
-  /** Begins the restore if it is valid and the model stands just before it. */
+  /**
+   * Whether applying must stop at this restore entry. Starts the restore if it is valid and the model is at the
+   * preceding index.
+   */
   #isInTheWay(entry: Entry): boolean {
     const command = restoreIn(entry);
     const { model } = this.#options.storage;
     const before = model.meta();
     if (command === undefined || before === undefined) return false;
     const { index } = before.position;
-    // The restore was done before a restart; or the disk is full, and the model has not reached it yet.
+    // Either the restore was completed before a restart, or the disk is full and the model has not reached the entry
+    // yet.
     if (index !== entry.index - 1) return index < entry.index;
-    // A refused restore is applied like any other entry.
+    // A rejected restore is applied like any other entry.
     if (!judgeRestore(model, before, command).ok) return false;
     this.#switch.begin(entry, command, before);
     return true;
@@ -225,7 +237,7 @@ export class Applier {
     if (isLast) this.#catchUp();
   }
 
-  /** Applies the entries that arrived during a restore from the log, a slice in each turn. */
+  /** Applies the entries that were committed during a restore. They are read from the log, one batch per turn. */
   #catchUp(): void {
     const { storage, scheduler, guard, answerReads } = this.#options;
     const from = this.appliedIndex + 1;
@@ -260,7 +272,7 @@ export class Applier {
     replaced(index);
   }
 
-  /** Writes the model to its file. */
+  /** Commits the model's open transaction to its file. */
   commitModel(): void {
     if (this.#fullDisk.isModelFull) return;
     try {
@@ -268,7 +280,8 @@ export class Applier {
     } catch (error) {
       if (!isStorageFull(error)) throw error;
     }
-    // Check even without an error here: writing a snapshot commits the model too, and may have failed.
+    // Check for a rollback even without an error here: creating a snapshot also commits the model, and that may have
+    // failed.
     this.#noticeFallBack();
   }
 
@@ -276,7 +289,9 @@ export class Applier {
     if (this.appliedIndex < this.#told && !this.#fullDisk.isModelFull) this.#fullDisk.modelFellBack();
   }
 
-  /** Applies the entries that the model has lost again from the log, then the entries that arrived meanwhile. */
+  /**
+   * Applies entries from the log up to `through`: first those that the model rolled back, then those committed since.
+   */
   replay(through: Index): void {
     for (let from = this.appliedIndex + 1; from <= through; from = this.appliedIndex + 1) {
       const entries = this.#options.storage.raft.entries(from, through + 1, replayBytesMax);

@@ -1,16 +1,16 @@
 import { slottedDelay } from '../../messaging/time-slots.js';
 
-/** The interface to time: a real clock in production, a virtual one in the simulator. */
+/** The source of time: a real clock in production, and a virtual one in the simulator. */
 export interface Clock {
-  /** Milliseconds since 1970: for people, and for stamps in commands. Never used to decide an order. */
+  /** Milliseconds since 1970, for display and for timestamps in commands. Never used to order events. */
   now(): number;
-  /** Milliseconds since some moment; never jumps. */
+  /** Milliseconds since an arbitrary point in time. Never jumps. */
   monotonicMs(): number;
   /** Calls once after the delay. Returns a function that cancels the call. */
   after(delayMs: number, call: () => void): () => void;
   /**
-   * Calls at each interval; the first call may come a little earlier or later, so that the calls of all timers share their
-   * moments. Calls missed while the process was busy are not repeated.
+   * Calls repeatedly, at the given interval. The first call may come slightly early or late, so that timers are aligned
+   * and share their wake-ups. Calls that were missed while the process was busy are skipped.
    */
   every(intervalMs: number, call: () => void): () => void;
 }
@@ -37,8 +37,8 @@ export const systemClock: Clock = {
 };
 
 /**
- * Decides when a turn of a member's loop runs. `turn` first gathers all input that has already arrived, so that one turn is
- * one write to disk. `afterSend` lets messages leave the process before the disk is written.
+ * Decides when the steps of a member's loop run. `turn` waits until all input that has already arrived is read, so that
+ * one turn needs only one write to disk. `afterSend` lets messages leave the process before the disk is written.
  */
 export interface Scheduler {
   turn(call: () => void): void;
@@ -46,7 +46,7 @@ export interface Scheduler {
 }
 
 export const eventLoopScheduler: Scheduler = {
-  // After the poll phase, in which the sockets were read.
+  // `setImmediate` runs after the poll phase, in which the sockets are read.
   turn: (call) => void setImmediate(call),
   // The NATS client writes to its socket in a microtask of its own, which was queued before this one.
   afterSend: (call) => queueMicrotask(call),

@@ -1,9 +1,9 @@
 /**
- * Counts measurements by size since the start, for the rates and quantiles of Prometheus. Adding a value takes a few
- * comparisons and no allocation, because every write does it.
+ * A Prometheus histogram of all values observed since the start, for rates and quantiles. Every write observes a value,
+ * so `observe` takes only a few comparisons and does not allocate.
  */
 
-/** Bounds in seconds, from a sync of a fast disk to a write that waited for an election. */
+/** Bucket bounds in seconds. They range from a sync on a fast disk to a write that waited for an election. */
 export const durationBoundsSeconds: readonly number[] = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
@@ -11,7 +11,7 @@ export const durationBoundsSeconds: readonly number[] = [
 export class Histogram {
   /** Upper bounds, inclusive and ascending. Larger values only appear in `count`. */
   readonly bounds: readonly number[];
-  /** Number of values in each bucket, not cumulated. */
+  /** Number of values in each bucket, not cumulative. */
   readonly #counts: Float64Array;
   #count = 0;
   #sum = 0;
@@ -21,7 +21,7 @@ export class Histogram {
     this.#counts = new Float64Array(bounds.length);
   }
 
-  /** `value` in the unit of the bounds. */
+  /** Records a value, in the same unit as the bounds. */
   observe(value: number): void {
     this.#count += 1;
     this.#sum += value;

@@ -1,11 +1,14 @@
-/** Durations of the last minute, bounded in number, for the two figures that people read; and a histogram of all durations. */
+/**
+ * Tracks latencies in two forms: a bounded window over the last minute, for the p50 and p99 that operators see, and a
+ * histogram of all values.
+ */
 import { Histogram } from './histogram.js';
 
 const samplesMax = 2_048;
 const windowMs = 60_000;
 
 export class LatencyWindow {
-  /** Seconds, since the start. */
+  /** All durations since the start, in seconds. */
   readonly histogram = new Histogram();
   // These arrays grow with the samples, so that a new member uses no memory for them.
   readonly #durations: number[] = [];
@@ -20,7 +23,7 @@ export class LatencyWindow {
     this.histogram.observe(durationMs / 1_000);
   }
 
-  /** In milliseconds; null without a measurement in the last minute. */
+  /** The p50 and p99 in milliseconds; null if there was no sample in the last minute. */
   percentiles(nowMs: number): { readonly p50: number | null; readonly p99: number | null } {
     const held = Math.min(this.#count, samplesMax);
     const recent: number[] = [];

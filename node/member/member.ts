@@ -1,10 +1,11 @@
 /**
- * One running member: drives the Raft core with time, storage and transport. Its `Applier` applies committed entries to the
- * model, and its `Callers` wait for the outcome.
+ * One running member, which drives the Raft core with a clock, storage and a transport. Its `Applier` applies committed
+ * entries to the model, and its `Callers` tracks the requests that wait for an outcome.
  *
- * One turn of the loop takes all input that has arrived, sends the messages that may go before a write, stores everything in
- * one transaction, sends the answers that this write allows, and applies committed entries. Only the disk can make a turn
- * wait; once it is slow, turns go on during a sync (`BackgroundWrites`). `node/raft/index.ts` is the contract for this order.
+ * One turn of the loop handles all input that has arrived. It sends the messages that need not wait for the write,
+ * stores everything in one transaction, sends the replies that depend on that write, and applies committed entries.
+ * `node/raft/index.ts` specifies this order. Only the disk can block a turn. If the disk is slow, syncs move to the
+ * background and turns continue (`BackgroundWrites`).
  */
 import { QuorateError } from '../../messaging/errors.js';
 import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
@@ -50,7 +51,7 @@ import type { Transport } from './transport/index.js';
 export type { AppliedEntry, ProposalCallback, ProposalOutcome, ReadCallback } from './replica.js';
 
 export interface MemberListener extends ReplicaListener {
-  /** The cluster has removed this member. */
+  /** Called when the cluster has removed this member. */
   removed(by: NodeId): void;
   snapshotInstalled(index: Index): void;
   compacted(firstIndex: Index): void;
@@ -71,7 +72,10 @@ export interface MemberOptions {
   readonly timing?: MemberTiming;
   readonly compaction?: CompactionPolicy;
   readonly limits?: Partial<RaftLimits>;
-  /** For the simulator, whose writes take no time by the member's clock. */
+  /**
+   * Forces background syncs. For the simulator, where writes take no time on the member's clock and so never appear
+   * slow.
+   */
   readonly alwaysSyncsInBackground?: boolean;
   /** Protocol versions that this controller understands; default: those of this build. */
   readonly protocol?: VersionRange;
@@ -79,9 +83,9 @@ export interface MemberOptions {
 
 export interface HeardLeader {
   readonly id: NodeId;
-  /** When its last message arrived; monotonic. */
+  /** Monotonic time at which the last message from this leader arrived. */
   readonly atMs: number;
-  /** When it asked this member to take over. */
+  /** Monotonic time at which this leader asked this member to take over, if it did. */
   readonly handedOverAtMs: number | undefined;
 }
 
@@ -91,7 +95,10 @@ function heardNow({ from, type }: Message, clock: Clock, before: HeardLeader | u
   return { id: from, atMs, handedOverAtMs };
 }
 
-/** Interval between commits of the model to its file. A crash loses at most this much of the model, and the log replays it. */
+/**
+ * Interval between commits of the model to its file. A crash loses at most the changes of one interval, which are then
+ * replayed from the log.
+ */
 const commitModelEveryMs = 500;
 
 export class Member implements Replica {
@@ -202,7 +209,7 @@ export class Member implements Replica {
     });
   }
 
-  /** Begins to listen and to tick. */
+  /** Starts receiving messages and ticking. */
   start(): void {
     const { transport, clock, timing = defaultTiming } = this.#options;
     const tick = (): void => this.#guard(() => this.#tick(timing.tickMs));
@@ -231,7 +238,7 @@ export class Member implements Replica {
     this.core.tick();
   }
 
-  /** Stops at once; callers that still wait get the error `stopping`. */
+  /** Stops immediately. Waiting callers get the error `stopping`. */
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -249,7 +256,7 @@ export class Member implements Replica {
     return this.#applier.appliedIndex;
   }
 
-  /** The last other leader that this member followed; undefined if there was none since the start. */
+  /** The last leader that this member followed; undefined if it has followed none since the start. */
   get heardLeader(): HeardLeader | undefined {
     return this.#heardLeader;
   }
@@ -275,7 +282,7 @@ export class Member implements Replica {
     return this.#syncWatch.syncMs;
   }
 
-  /** Tells how long a sync takes on the slowest of the other voters; 0 if all are fast. */
+  /** Sets how long a sync takes on the slowest of the other voters; 0 if all are fast. */
   setOthersSyncMs(syncMs: number): void {
     this.#othersSyncMs = syncMs;
   }
@@ -314,7 +321,7 @@ export class Member implements Replica {
     this.core.setPriorities(priorities);
   }
 
-  /** After an interrupted connection, messages under way are lost: probe each follower until it answers. */
+  /** Called after a reconnect. Messages in flight were lost, so the leader probes each follower until it replies. */
   connectionRestored(): void {
     this.#guard(() => {
       for (const { id } of this.core.status().progress)
@@ -324,7 +331,10 @@ export class Member implements Replica {
 
   // ------------------------------------------------------------------------------------------------------------ the turn
 
-  /** Runs work that may violate an invariant of the core. After a violation the member sends nothing more. */
+  /**
+   * Runs work, and then schedules a turn if one is needed. If the work throws, for example on a violated invariant, the
+   * member stops and sends nothing more.
+   */
   #guard(work: () => void): void {
     this.#attempt(work);
     this.#wake();
@@ -357,7 +367,7 @@ export class Member implements Replica {
   }
 
   #takeReady(): void {
-    // A write may have failed earlier in this turn. Storing a later Ready would count the entries of that write as durable.
+    // A write may have failed earlier in this turn. Storing a later Ready would mark that write's entries as durable.
     if (this.#stopped) return;
     const ready = this.core.ready();
     if (ready === undefined) {
@@ -378,7 +388,7 @@ export class Member implements Replica {
     if (isBusy || this.#beginsInBackground(ready))
       return this.#goOnWithoutDisk(ready, () => this.#background.add(ready));
     if (!ready.mustSync && ready.snapshot === undefined) return this.#finishUnsynced(ready);
-    // Send before the write to disk, so that followers write at the same time as this member.
+    // Send before writing to disk, so that the followers write in parallel with this member.
     this.#send(ready.messages);
     this.#then(() => {
       this.#store(ready);
@@ -392,7 +402,7 @@ export class Member implements Replica {
   }
 
   #store(ready: Ready): void {
-    // The member may have stopped while a snapshot was being installed.
+    // `#attempt` is needed because the member may have stopped while a snapshot was being installed.
     const whenFull = (error: unknown): void =>
       this.#attempt(() => (isStorageFull(error) ? this.#holdBack(ready) : this.#fail(error)));
     if (ready.snapshot !== undefined) {
@@ -407,7 +417,7 @@ export class Member implements Replica {
     this.#finish(ready);
   }
 
-  /** Without a sync to wait for, answer waiting callers first, then send the messages. */
+  /** Handles a Ready that needs no sync. Waiting callers are answered first, and then the messages are sent. */
   #finishUnsynced(ready: Ready): void {
     this.#persist(ready);
     this.core.persisted(ready);
@@ -423,7 +433,7 @@ export class Member implements Replica {
     this.#send(durable.messagesAfterPersist);
   }
 
-  /** Goes on with a Ready whose contents are durable. */
+  /** Completes a Ready whose contents are durable. */
   #finish(ready: Ready): void {
     this.#acknowledge(ready);
     this.#then(() => {
@@ -436,8 +446,8 @@ export class Member implements Replica {
   // -------------------------------------------------------------------------------------------------- a full or slow disk
 
   /**
-   * The Ready could not be stored, so none of the promises in it are sent. Entries committed earlier are durable, so apply
-   * them.
+   * Handles a Ready that did not fit on the disk. Its `messagesAfterPersist` are held back. Its committed entries were
+   * stored by earlier writes, so they are applied.
    */
   #holdBack(ready: Ready): void {
     this.#fullDisk.hold(ready);
@@ -446,7 +456,10 @@ export class Member implements Replica {
     this.#takeReady();
   }
 
-  /** Heartbeats and reads go on, because they promise nothing about storage. `storeLater` takes the rest of the Ready. */
+  /**
+   * Handles a Ready without waiting for the disk. Heartbeats and reads continue, because they do not depend on stored
+   * data. `storeLater` queues the rest of the Ready.
+   */
   #goOnWithoutDisk(ready: Ready, storeLater: () => void): void {
     this.#send(ready.messages);
     const wantsDisk =
@@ -475,10 +488,11 @@ export class Member implements Replica {
   }
 
   /**
-   * A leader with a full disk hands over if the others can go on without it: either they have committed the entries that it
-   * could not store, or its log can be written and only its model cannot, so that it can still vote and store entries.
-   * Otherwise it stays, because reads need a leader, and a newly elected one would have to store an entry. A member with a
-   * full disk is never the target.
+   * Transfers leadership away from a leader with a full disk, if the other voters can continue without it. That is the
+   * case if they have committed the entries that the leader could not store. It is also the case if only the leader's
+   * model is unwritable, because the leader can then still vote and store entries. Otherwise it remains leader, because
+   * reads need a leader, and a newly elected one would have to store an entry first. A member with a full disk is never
+   * the target.
    */
   #handOverWhenFull(attempt: number): void {
     const { role, progress, commit, stable } = this.core.status();
@@ -499,8 +513,8 @@ export class Member implements Replica {
   }
 
   /**
-   * Sends nothing once the member has stopped, even in the middle of a turn (its log was left behind, or an invariant was
-   * broken).
+   * Sends messages, unless the member has stopped. It can stop in the middle of a turn, because its log was left behind
+   * by a recovery or an invariant was violated.
    */
   #send(messages: readonly Message[]): void {
     if (this.#stopped) return;
@@ -534,7 +548,10 @@ export class Member implements Replica {
     this.#options.listener.applied(entries);
   }
 
-  /** A snapshot has replaced the model. The snapshot does not tell whether it contains the waiting proposals. */
+  /**
+   * Called when a snapshot has replaced the model. Waiting callers fail, because it is unknown whether the snapshot
+   * includes their proposals.
+   */
   #onReplaced(index: Index): void {
     this.#callers.fail(new QuorateError('leadership-lost'));
     this.#options.listener.snapshotInstalled(index);
@@ -554,8 +571,8 @@ export class Member implements Replica {
   }
 
   /**
-   * Stops this member, because a later incarnation has used the same id. `mayBeEnded` in the error: that incarnation may belong to an
-   * earlier process whose clock was ahead, and not to another running one.
+   * Stops this member, because a later incarnation has used the same id. The error has `mayBeEnded` set if that
+   * incarnation may belong to an earlier process whose clock was ahead, and not to another running process.
    */
   #giveWay(incarnation: number): void {
     const { storage, nodeId, clock } = this.#options;
@@ -569,7 +586,8 @@ export class Member implements Replica {
     writeWhenRoom(clock, () => {
       if (!this.#stopped) storage.raft.markRemoved(removal);
     });
-    // This log receives no more entries, so waiting proposals would never end. Other members know whether they were committed.
+    // A removed member receives no more entries, so waiting proposals would never complete. Only the other members know
+    // whether they were committed.
     this.#callers.fail(new QuorateError('leadership-lost'));
     listener.removed(removal.by);
   }
@@ -596,14 +614,15 @@ export class Member implements Replica {
   #fetchSnapshot({ leader, generation = 0, index }: NonNullable<Ready['snapshotOffer']>): void {
     this.#options.snapshots.fetch(leader, index, (staged) => {
       this.#guard(() => {
-        // Requests reach every directory with the leader's id, and a blank member cannot tell their logs apart.
+        // Snapshot requests reach every directory that uses the leader's id, and a blank member cannot tell their logs
+        // apart. Check that the snapshot is from the leader's generation.
         const isLeaders = generationOf(staged.snapshot.configuration, leader) === generation;
         if (!isLeaders || !this.core.installSnapshot(staged.snapshot)) this.#options.snapshots.discard();
       });
     });
   }
 
-  /** Compacts the log up to the position of the model. Resolves to the first index that is left. */
+  /** Compacts the log up to the position of the model. Resolves to the new first index. */
   compact(): Promise<Index> {
     return this.#applier.compact();
   }

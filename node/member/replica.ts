@@ -1,7 +1,7 @@
 /**
- * The replica that keeps this controller's model: either the Raft member of a cluster (`member.ts`), or a standalone
- * controller (`standalone.ts`), which decides alone. Code that only writes, reads and waits need not know which of the two
- * it uses.
+ * The interface of the replica that maintains this controller's model: either the Raft member of a cluster
+ * (`member.ts`), or a standalone controller (`standalone.ts`). Code that only writes, reads and waits does not need to
+ * know which one it uses.
  */
 import type { QuorateError } from '../../messaging/errors.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId, RaftStatus } from '../raft/index.js';
@@ -16,18 +16,21 @@ export type { ReadCallback } from './callers/reads.js';
 export interface ReplicaListener {
   applied(entries: readonly AppliedEntry[]): void;
   leadership(leadership: Leadership): void;
-  /** Called when the disk is full (writes are refused, reads go on), or has room again. */
+  /** Called when the disk becomes full, or has room again. While it is full, writes are rejected and reads continue. */
   storageFull?(full: boolean): void;
   /** Called when the syncs of the disk have become slow, or are fast again. */
   diskSlow?(isSlow: boolean, syncMs: number): void;
-  /** Called on a leader when its entries wait without being committed although followers are heard, or when commits go on. */
+  /** Called on a leader when its entries stop being committed although followers respond, and when commits resume. */
   writesStalled?(stalled: boolean): void;
-  /** The replica has stopped: the disk failed, or an invariant is broken. It sends and stores nothing after this. */
+  /**
+   * Called when the replica has stopped, because the disk failed or an invariant was violated. It sends and stores
+   * nothing after this.
+   */
   failed(error: unknown): void;
 }
 
 export interface ReplicaQueues {
-  /** Proposals without an answer. */
+  /** Number of proposals that have no outcome yet. */
   readonly proposals: number;
   readonly proposalsMax: number;
   readonly reads: number;
@@ -40,27 +43,30 @@ export interface Replica {
   /** Duration of the slowest recent sync, finished or not; 0 if all were fast. */
   readonly slowSyncMs: number;
   readonly counters: Readonly<Record<string, number>>;
-  /** Lengths of the queues now. */
+  /** Current lengths of the queues. */
   readonly queues: ReplicaQueues;
   start(): void;
-  /** Stops at once; callers that still wait get the error `stopping`. */
+  /** Stops immediately. Waiting callers get the error `stopping`. */
   stop(): void;
-  /** The leader, as far as this controller knows. A standalone controller always leads. */
+  /** The role, term and leader, as far as this controller knows. A standalone controller is always the leader. */
   leadership(): Leadership;
-  /** Status of the Raft core; null without one. */
+  /** Status of the Raft core; null on a standalone controller. */
   status(): RaftStatus | null;
-  /** `callback` is called exactly once, when the command is durable and applied here, or is known not to be. */
+  /**
+   * Proposes a command. `callback` is called exactly once: when the command is durable and applied on this controller,
+   * or with an error. After some errors, such as `leadership-lost`, the command may still be committed.
+   */
   propose(data: Uint8Array, callback: ProposalCallback): void;
-  /** Calls back when the model holds everything that was acknowledged before this call. */
+  /** Calls back when the model contains everything that was acknowledged before this call. */
   read(callback: ReadCallback): void;
   /**
-   * Calls back once, at the moment when the model stands at exactly `index`, which must not be applied yet. If that moment
-   * never comes, there is no call. Returns a function that cancels the wait.
+   * Calls back once, at the moment when the model is at exactly `index`, which must not be applied yet. If the model
+   * skips that index or never reaches it, there is no call. Returns a function that cancels the wait.
    */
   whenApplied(index: Index, callback: () => void): () => void;
-  /** Refused with `standalone` if there is no cluster. */
+  /** Proposes a membership change. Fails with `standalone` if there is no cluster. */
   proposeConfChange(change: ConfChange, callback: ProposalCallback): void;
-  /** Null if the transfer has begun. */
+  /** Starts a leadership transfer. Returns null if it has started, and the error otherwise. */
   transferLeadership(target?: NodeId): QuorateError | null;
 }
 
@@ -73,7 +79,7 @@ export class IndexWatchers {
     return () => this.#watchers.delete(callback);
   }
 
-  /** Splits entries where a watcher waits for the model to stand at an index. */
+  /** Splits entries into batches, so that a batch ends at each index that a watcher is waiting for. */
   partsOf(entries: readonly Entry[]): readonly (readonly Entry[])[] {
     const [first] = entries;
     if (first === undefined) return [];
@@ -83,7 +89,9 @@ export class IndexWatchers {
     return cuts.slice(1).map((end, place) => entries.slice(cuts[place], end));
   }
 
-  /** The model stands at `applied` now. */
+  /**
+   * Reports that the model is now at `applied`. Calls the watchers of that index, and drops those of earlier indexes.
+   */
   reached(applied: Index): void {
     for (const [callback, index] of this.#watchers) {
       if (index > applied) continue;
@@ -94,8 +102,8 @@ export class IndexWatchers {
 }
 
 /**
- * The present replica of a controller, for code that need not notice a change between cluster and standalone. At the change,
- * the old replica answers its waiting callers, and they ask again.
+ * Delegates to the controller's current replica, so that other code need not handle a switch between cluster and
+ * standalone mode. At the switch, the old replica fails its waiting callers, and they retry.
  */
 export class CurrentReplica implements Replica {
   #current: Replica;

@@ -1,11 +1,10 @@
 /**
- * One member's part in a restore: between the entry before it and the entry after it, the model is exchanged. The exchange
- * takes longer than a turn, so turns go on (heartbeats, votes, storing entries) while no entry is applied. The model stays
- * just before the restore entry until storage has exchanged it whole, so after a crash the member finds the entry in the log
- * again.
+ * Swaps one member's model when it reaches a restore entry. The swap takes longer than a turn, so turns continue
+ * (heartbeats, votes, storing entries), but no entry is applied. The model stays at the index before the restore entry
+ * until storage has swapped it completely, so after a crash the member finds the entry in the log again.
  *
- * A member that has staged the file makes the new model from it. A member that was away and has no file takes a snapshot
- * from a member that has passed the entry. It keeps its log, which may reach further than that snapshot.
+ * A member that has staged the restore file builds the new model from it. A member that was down and has no file
+ * fetches a snapshot from a member that has applied the entry. It keeps its log, which may extend beyond that snapshot.
  */
 import { QuorateError } from '../../messaging/errors.js';
 import { type ModelMeta, metaAfterRestore, type RestoreCommand } from '../model/index.js';
@@ -14,7 +13,10 @@ import type { StagedSnapshot, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
 
-/** `restored`: the model was made from the file, and stands at the entry. `adopted`: it came from another member, at `index`. */
+/**
+ * The result of a swap, after which the model is at `index`. `restored`: the model was built from the file, and `index`
+ * is that of the restore entry. `adopted`: the model is a snapshot from another member.
+ */
 export interface SwitchOutcome {
   readonly type: 'restored' | 'adopted';
   readonly index: Index;
@@ -28,19 +30,24 @@ export interface SwitchHooks {
   readonly clock: Clock;
   /** Members to ask for a snapshot, the most promising first. */
   others(): readonly NodeId[];
-  /** Offers the snapshot to the core. True if the core takes it because its log ends earlier; a later Ready then contains it. */
+  /**
+   * Offers the snapshot to the core. Returns true if the core accepts it, because the log does not cover the snapshot.
+   * A later Ready then contains it.
+   */
   offer(staged: StagedSnapshot): boolean;
-  /** The log cannot be written, so storage may know an older commit index than the one applied. */
+  /** Whether the log cannot be written. The stored commit index may then be behind the applied index. */
   isLogFull(): boolean;
-  /** The last entry that is committed and stored here. */
+  /** The last index that is committed and stored on this member. */
   committed(): Index;
-  /** `isLast`: no other exchange of the model follows, so later entries may be applied. */
+  /**
+   * Called when the swap has finished. `isLast` is true if no other swap follows, so that later entries may be applied.
+   */
   done(outcome: SwitchOutcome, isLast: boolean): void;
-  /** The exchange has stopped this member: its disk is full, or its file is damaged. */
+  /** Called when the swap fails, for example because the disk is full or the file is damaged. The member must stop. */
   failed(error: unknown): void;
 }
 
-/** Between two rounds of asking the others. */
+/** Pause between two rounds of asking the other members for a snapshot. */
 const askAgainMs = 500;
 const pollMs = 20;
 
@@ -60,12 +67,12 @@ export class RestoreSwitch {
     this.#hooks = hooks;
   }
 
-  /** Index of the model during the exchange; later entries are not applied. */
+  /** The index at which the model stays during the swap; undefined if no swap is running. */
   get standsAt(): Index | undefined {
     return this.#running === undefined ? undefined : this.#running.entry.index - 1;
   }
 
-  /** `before`: meta of the model just before the entry. */
+  /** Starts the swap. `before` is the model's metadata at the index before the restore entry. */
   begin(entry: Entry, command: RestoreCommand, before: ModelMeta): void {
     const abort = new AbortController();
     const meta = metaAfterRestore(before, entry, command);
@@ -79,7 +86,7 @@ export class RestoreSwitch {
     this.#running = { ...work, ended };
   }
 
-  /** Stops the exchange because a snapshot replaces the model. Resolves when storage is no longer in use. */
+  /** Aborts the swap, because a snapshot will replace the model. Resolves when the swap no longer uses storage. */
   async abandon(): Promise<void> {
     const running = this.#running;
     if (running === undefined) return;
@@ -118,7 +125,9 @@ export class RestoreSwitch {
     return undefined;
   }
 
-  /** While the disk is full or slow, storage may know an older commit index than the one applied. */
+  /**
+   * Whether the stored commit index covers `index`. It may lag behind the applied index while the disk is full or slow.
+   */
   #isStoredAsCommitted(index: Index): boolean {
     const { storage, isLogFull } = this.#hooks;
     return !isLogFull() && storage.raft.hardState().commit >= index;
@@ -130,9 +139,9 @@ export class RestoreSwitch {
       const staged = signal.aborted ? undefined : await snapshots.fetchFrom(other, indexMin);
       if (staged === undefined) continue;
       const { index } = staged.snapshot;
-      // The snapshot's last entry was committed on its source, so wait until this member learns that too. If the others have
-      // compacted that part of the log, only this snapshot can bridge the gap: offer it again, because the core takes none
-      // while the disk is full.
+      // The snapshot's last entry is committed on its source, so wait until this member learns that too. If the other
+      // members have compacted that part of the log, only this snapshot can fill the gap. Keep offering it, because the
+      // core accepts no snapshot while the disk is full.
       while (!signal.aborted) {
         if (offer(staged)) return undefined;
         if (committed() >= index && this.#isStoredAsCommitted(index)) break;
@@ -143,7 +152,7 @@ export class RestoreSwitch {
         return undefined;
       }
       await storage.adoptSnapshot(snapshots.take(index));
-      // Discard the file only if it belongs to this restore: a file for a later restore is still needed.
+      // Discard the staged file only if it belongs to this restore. A file for a later restore is still needed.
       if (storage.stagedRestore()?.sha256 === sha256) storage.discardRestore();
       return index;
     }
@@ -164,7 +173,10 @@ export class RestoreSwitch {
   }
 }
 
-/** The error of a failed restore, which stops this member. The log holds the entry, so the next start tries again. */
+/**
+ * Adds context and a remedy to the error of a failed restore, which stops this member. The entry is still in the log,
+ * so the next start retries the restore.
+ */
 function haltedBy(error: unknown): unknown {
   if (!(error instanceof QuorateError)) return error;
   const message = `The restore cannot go on here: ${error.message}`;

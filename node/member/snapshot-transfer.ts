@@ -1,6 +1,6 @@
 /**
- * Transfers snapshots: a follower pulls one from the leader in chunks, a few at a time, and resumes after an interruption.
- * The follower uses the snapshot only when it is complete and its checksum is right.
+ * Transfers snapshots: a follower pulls a snapshot from the leader in chunks, a few at a time, and resumes after an
+ * interruption. The follower uses the snapshot only when it is complete and its checksum matches.
  */
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
@@ -11,22 +11,30 @@ import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, Storage } from
 import type { Clock } from './clock.js';
 import type { Transport } from './transport/index.js';
 
-/** Well under NATS's default `max_payload` of 1 MiB. */
+/** Maximum size of a chunk, well under NATS's default `max_payload` of 1 MiB. */
 export const chunkBytesMax = 256 * 1024;
-/** Chunks asked for and not yet received. */
+/** Maximum number of chunks that are requested and not yet received. */
 const chunksInFlightMax = 4;
-/** Requests for one chunk before the attempt is given up. The leader's next offer begins another attempt. */
+/**
+ * Maximum number of requests for one chunk before the fetch is abandoned. The leader's next offer starts a new fetch.
+ */
 const chunkAttemptsMax = 5;
 
 export interface TransferPace {
   /** At most `chunkBytesMax`. */
   readonly chunkBytes: number;
   readonly requestTimeoutMs: number;
-  /** Time limit for all requests for one description, because writing a snapshot of a large model takes longer than a chunk. */
+  /**
+   * Total time limit for `snapshot.describe`, including retries. Creating a snapshot of a large model takes longer than
+   * sending a chunk.
+   */
   readonly describeTimeoutMs: number;
-  /** Pause after the first failure of a chunk; it grows with each further one. */
+  /** Pause after the first failed request for a chunk. It grows with each further failure. */
   readonly retryWaitMs: number;
-  /** Pause after a snapshot did not fit on the disk. Leaders repeat their offer sooner than there will be room. */
+  /**
+   * Pause after a snapshot did not fit on the disk. Without it, the leader's next offer would start a fetch before
+   * there is room.
+   */
   readonly noRoomWaitMs: number;
 }
 
@@ -38,11 +46,11 @@ export const defaultPace: TransferPace = {
   noRoomWaitMs: 5_000,
 };
 
-/** How often it is looked whether a fetch has ended. */
+/** Interval at which `fetchFrom` checks whether the fetch has ended. */
 const fetchPollMs = 50;
-/** Storage keeps the last two. */
+/** Number of described snapshots to remember. Storage keeps only the last two. */
 const describedMax = 2;
-/** Followers whose progress is remembered. */
+/** Maximum number of followers whose progress is tracked. */
 const followersMax = 64;
 
 const describeSchema = z.object({
@@ -59,7 +67,7 @@ const chunkSchema = z.object({
 
 // -------------------------------------------------------------------------------------------------------- the leader's side
 
-/** Answers followers from the snapshots that storage keeps for them. */
+/** Serves followers' requests from the snapshots that storage keeps for them. */
 export class SnapshotServer {
   readonly #storage: Storage;
   /** Snapshots described to followers, by checksum, so that a follower can ask for their chunks. */
@@ -98,7 +106,7 @@ export class SnapshotServer {
     return staged?.sha256 === sha256 ? staged : undefined;
   }
 
-  /** The follower's progress with its present or last snapshot. */
+  /** The progress of the follower's current or last snapshot transfer. */
   progressOf(follower: NodeId): SnapshotProgress | null {
     return this.#progress.get(follower) ?? null;
   }
@@ -115,7 +123,7 @@ export interface SnapshotFetcherOptions {
   readonly storage: Storage;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** Called with the reason when an attempt ends without a snapshot, for the log. */
+  /** Called with the reason when a fetch ends without a snapshot, so that it can be logged. */
   readonly onAbandoned: (error: unknown) => void;
   readonly onProgress?: (progress: FetchProgress | null) => void;
   readonly pace?: TransferPace;
@@ -131,7 +139,7 @@ export class SnapshotFetcher {
   readonly #options: SnapshotFetcherOptions;
   readonly #pace: TransferPace;
   #fetching: { readonly leader: NodeId } | undefined;
-  /** Time of the next attempt after a snapshot did not fit. */
+  /** The earliest time for the next fetch, after a snapshot did not fit on the disk. */
   #notBeforeMs = 0;
   #staged: StagedSnapshot | undefined;
   /** Checksum of the last snapshot that arrived damaged. */
@@ -142,7 +150,10 @@ export class SnapshotFetcher {
     this.#pace = options.pace ?? defaultPace;
   }
 
-  /** Fetches a snapshot that stands at `index` or later, unless one is being fetched already. */
+  /**
+   * Fetches a snapshot at `index` or later. Does nothing if a fetch from this leader is running, or a snapshot is
+   * already staged.
+   */
   fetch(leader: NodeId, index: Index, done: (staged: StagedSnapshot) => void): void {
     if (this.#fetching?.leader === leader || this.#staged !== undefined) return;
     if (this.#options.clock.monotonicMs() < this.#notBeforeMs) return;
@@ -170,8 +181,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Fetches a snapshot from any member that stands at `index` or later. Resolves to undefined if that failed, or if a newer
-   * fetch replaced it. The snapshot stays staged until it is taken or discarded.
+   * Fetches a snapshot at `index` or later from the given member, which need not be the leader. Resolves to undefined
+   * if the fetch failed or a newer fetch replaced it. The snapshot stays staged until `take` or `discard` is called.
    */
   async fetchFrom(member: NodeId, index: Index): Promise<StagedSnapshot | undefined> {
     if (this.#fetching !== undefined || this.#staged !== undefined) return undefined;
@@ -179,7 +190,7 @@ export class SnapshotFetcher {
       this.fetch(member, index, resolve);
       const attempt = this.#fetching;
       const settle = (): void => {
-        // Without room on the disk, no fetch was begun.
+        // `attempt` is undefined if no fetch was started, because there was no room on the disk.
         if (attempt !== undefined && this.#fetching === attempt) void this.#options.clock.after(fetchPollMs, settle);
         else resolve(undefined);
       };
@@ -187,7 +198,7 @@ export class SnapshotFetcher {
     });
   }
 
-  /** The staged snapshot that stands at `index`, for its installation. */
+  /** Removes and returns the staged snapshot, for installation. Throws unless it is at `index`. */
   take(index: Index): StagedSnapshot {
     const staged = this.#staged;
     if (staged?.manifest.meta.position.index !== index) throw new Error(`no snapshot at index ${index} is staged`);
@@ -224,8 +235,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Asks the leader for a description of its snapshot. Writing one may take minutes, and the answer may get lost, so the
-   * request is repeated; the leader writes only one snapshot.
+   * Asks the leader for a description of its snapshot. Creating a snapshot may take minutes, and the reply may be lost,
+   * so the request is retried. The leader creates only one snapshot for all of these requests.
    */
   async #describe(leader: NodeId, atLeast: Index, isCurrent: () => boolean): Promise<Uint8Array> {
     const { transport, clock } = this.#options;
@@ -241,7 +252,10 @@ export class SnapshotFetcher {
     }
   }
 
-  /** Refuses a snapshot of another log: after a recovery, the old log and the new model must not meet in one directory. */
+  /**
+   * Rejects a snapshot from another log. After a recovery, one directory must never contain the old log and the new
+   * model.
+   */
   #refuseOtherLog(leader: NodeId, { manifest }: StagedSnapshot, staging: Staging): void {
     const held = this.#options.storage.model.meta()?.logTimeline;
     if (held === undefined || relateTimelines(held, manifest.meta.logTimeline) === 'same') return;
@@ -268,7 +282,7 @@ export async function pullChunks(
   while (staging.receivedBytes < sizeBytes && isCurrent()) {
     while (asked < sizeBytes && inFlight.length < chunksInFlightMax) {
       const chunk = pullChunk(pulling, from, staging.meta.sha256, asked, Math.min(chunkBytes, sizeBytes - asked));
-      // The error is handled when it is this chunk's turn; this keeps it from counting as unhandled before.
+      // The error is handled when this chunk is awaited. Until then, this keeps it from being an unhandled rejection.
       chunk.catch(() => undefined);
       inFlight.push(chunk);
       asked += Math.min(chunkBytes, sizeBytes - asked);

@@ -1,7 +1,10 @@
 /**
- * Finds writes that stall on a leader whose heartbeats still arrive: heartbeats prove that the leader lives, not that its
- * entries reach the followers. First the leader renews the connection for entries, then it reports stalled writes, and at
- * last it lets another voter lead, if the others are a quorum without it. Each attempt comes later than the one before.
+ * Detects stalled writes on a leader whose heartbeats still get through. Heartbeats prove that the leader is alive, but
+ * not that its entries reach the followers.
+ *
+ * The leader escalates in three steps. It reopens the connection for entries, then reports the stall, and finally
+ * yields leadership to another voter, if the other voters form a quorum without it. Repeated attempts to yield back
+ * off.
  */
 import type { NodeId, RaftStatus } from '../raft/index.js';
 import type { Clock } from './clock.js';
@@ -15,19 +18,25 @@ export interface StalledWritesHooks {
   /** Opens a new connection for entries. */
   readonly renew: () => void;
   readonly yieldTo: (id: NodeId) => void;
-  /** Called when writes begin to stall, or go on again. */
+  /** Called when writes stall, and when they resume. */
   readonly changed: (stalled: boolean) => void;
-  /** Called when disks are full and waiting writes cannot be committed without room. */
+  /** Called when the waiting writes cannot be committed because disks are full. */
   readonly refuseWaiting: () => void;
 }
 
 const lookEveryMs = 100;
-/** While disks are full, waiting writes are refused after this time: the disks of a majority rarely free themselves. */
+/**
+ * While disks are full, waiting writes fail after this time, because a majority's disks rarely get free space on their
+ * own.
+ */
 const refuseAfterMs = 300;
 const renewAfterMs = 700;
 const sayAfterMs = 1_000;
 const yieldAfterMs = 1_500;
-/** On a slow network a commit may take some election timeouts. */
+/**
+ * On a slow network a commit may take several election timeouts, so a stall is not reported before this many have
+ * passed.
+ */
 const periodsMin = 4;
 const againFirstMs = 1_000;
 const againLastMs = 60_000;
@@ -95,7 +104,10 @@ export class StalledWrites {
   }
 }
 
-/** Another voter that can lead, if the voters that are heard and have room are a quorum without this one. */
+/**
+ * Picks another voter to yield leadership to. Undefined unless the other voters that are responsive and have free disk
+ * space form a quorum.
+ */
 export function successorOf(raft: RaftStatus, attempt: number, electionTimeoutTicks: number): NodeId | undefined {
   const { voters, votersOutgoing } = raft.configuration;
   const able = raft.progress

@@ -1,9 +1,9 @@
 /**
- * A controller that serves alone, without Raft and without a log. It applies a command to the model and syncs that
- * transaction before it answers or publishes anything. Commands that arrive together share one sync. Each command gets the next
- * legacy index, and is applied by the same state machine as in a cluster.
+ * A standalone controller, which runs without Raft and without a log. It applies a command to the model, and syncs that
+ * transaction before it answers or publishes anything. Commands that arrive together share one sync. Each command gets
+ * the next legacy index, and is applied by the same state machine as in a cluster.
  *
- * The controller needs a model storage with synced commits. `decide-start.ts` decides whether a controller is standalone.
+ * It needs a model store that can sync its commits. `decide-start.ts` decides whether a controller is standalone.
  */
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { applyBatch } from '../model/index.js';
@@ -24,18 +24,18 @@ import {
 
 export interface StandaloneOptions {
   readonly nodeId: NodeId;
-  /** A model with content, counted by legacy indexes. */
+  /** The model, which must not be blank and must use legacy indexes. */
   readonly model: SelfDurableModelStore;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly listener: ReplicaListener;
-  /** Measures the disk while it is slow and nothing is written. */
+  /** Runs a probe sync, to measure a slow disk while there are no writes. */
   readonly probeDisk?: (() => Promise<void>) | undefined;
 }
 
-/** Commands that wait for their turn; more are refused as `overloaded`. */
+/** Maximum number of queued commands. Further commands are rejected as `overloaded`. */
 const waitingMax = 16_384;
-/** Commands in one transaction: a turn takes some tens of milliseconds at most. */
+/** Maximum number of commands in one transaction, so that a turn takes at most a few tens of milliseconds. */
 const batchMax = 1_000;
 /** The same limit as on a member, so that a cluster would accept every proposal accepted here. */
 const proposalBytesMax = 512 * 1024;
@@ -118,7 +118,7 @@ export class Standalone implements Replica {
     this.#wake();
   }
 
-  /** Every answered write was applied before, so a read never waits. */
+  /** A write is applied before it is acknowledged, so a read never has to wait. */
   read(callback: ReadCallback): void {
     this.counters.reads += 1;
     callback(this.#stopped ? new QuorateError('stopping') : null);
@@ -178,7 +178,7 @@ export class Standalone implements Replica {
     this.#wake();
   }
 
-  /** Applies and syncs the entries. If it throws, the model stays as it was. */
+  /** Applies and syncs the entries. If this throws, the model is unchanged. */
   #apply(entries: readonly Entry[]): readonly AppliedEntry[] {
     const { model, clock } = this.#options;
     const outcomes = applyBatch(model, entries);
@@ -206,8 +206,8 @@ export class Standalone implements Replica {
   }
 
   /**
-   * Answers a failed batch. A full disk is temporary, so callers may ask again. After any other error the contents of the
-   * disk are unknown.
+   * Fails the commands of a batch. A full disk is temporary, so callers may retry. After any other error the contents
+   * of the disk are unknown, so the replica stops.
    */
   #failed(batch: readonly Waiting[], failure: unknown): void {
     const error = toQuorateError(failure);

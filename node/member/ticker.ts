@@ -1,10 +1,10 @@
 /**
- * Advances the clock of the Raft core without waking the process for every tick. The ticker sleeps until the next tick at which
- * the core may act, and makes up the ticks in between then, or earlier when a message arrives. A follower that hears its leader
- * therefore needs no timer at all.
+ * Advances the clock of the Raft core without waking the process for every tick. The ticker sleeps until the next tick
+ * at which the core may act. It delivers the elapsed ticks together when it wakes up, or earlier if a message arrives.
+ * The timer of a follower that hears from its leader therefore never fires.
  *
- * Time beyond the planned sleep is not made up: a process that stood still has not read its messages, and must not take that for
- * the silence of others.
+ * Time beyond the planned sleep produces no ticks. A process that was paused has not read its messages yet, and must
+ * not mistake that for silence from the other members.
  */
 import type { Clock } from './clock.js';
 import type { MemberTiming } from './timing.js';
@@ -20,9 +20,9 @@ export interface TickerHooks {
 export class Ticker {
   readonly #hooks: TickerHooks;
   readonly #sleepTicksMax: number;
-  /** The time of the last tick that was made. */
+  /** The time of the last delivered tick. */
   #tickedAtMs: number;
-  /** Length of the present sleep, from that tick on; 0 if the ticker does not sleep. */
+  /** Length of the current sleep, counted from the last delivered tick; 0 if the ticker is not sleeping. */
   #sleepTicks = 0;
   #cancel: () => void = () => undefined;
   #stopped = false;
@@ -35,7 +35,10 @@ export class Ticker {
     else this.#cancel = hooks.clock.every(hooks.timing.tickMs, hooks.tick);
   }
 
-  /** Makes the ticks that are due before `handle` takes a message, and plans the next sleep by the state after that message. */
+  /**
+   * Delivers the ticks that are due, and then calls `handle` to process a message. If ticks were delivered, the next
+   * sleep is planned from the state after that message.
+   */
   catchUp(handle: () => void): void {
     const { clock, timing } = this.#hooks;
     const due = this.#sleepTicks > 1 ? Math.floor((clock.monotonicMs() - this.#tickedAtMs) / timing.tickMs) : 0;
@@ -43,7 +46,7 @@ export class Ticker {
     else handle();
   }
 
-  /** Call this after input was handled, because that may have brought the core's next deadline forward. */
+  /** Shortens the sleep if the core's next deadline has moved closer. Call this after input was handled. */
   review(): void {
     if (this.#sleepTicks > 1 && this.#hooks.quietTicks() < this.#sleepTicks) this.#sleep();
   }

@@ -1,6 +1,6 @@
 /**
- * Callers of a member that wait for the outcome of a command, or for a linearizable read. They are refused at once if this
- * member cannot serve them.
+ * Tracks the callers that are waiting for the outcome of a command or for a linearizable read. A request is rejected
+ * immediately if this member cannot serve it.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ConfChange, Leadership, NodeId, Raft, Ready, Refusal } from '../../raft/index.js';
@@ -21,9 +21,9 @@ export interface CallersOptions {
   readonly applier: Applier;
   readonly fullDisk: FullDisk;
   readonly counters: { proposals: number; reads: number };
-  /** Called with the latency of each proposal and the present time. */
+  /** Called with the latency of each committed proposal and the current time. */
   readonly committed: (latencyMs: number, nowMs: number) => void;
-  /** Runs work that may fail, then begins a turn if the work gives reason for one. */
+  /** Runs work, and stops the member if the work throws. Then schedules a turn if one is needed. */
   readonly guard: (work: () => void) => void;
 }
 
@@ -43,7 +43,7 @@ export class Callers {
     return { proposals: this.#proposals.size, proposalsMax: waitingMax, reads: this.#reads.size };
   }
 
-  /** `callback` is called exactly once. On a follower the command is forwarded to the leader. */
+  /** Proposes a command, which a follower forwards to the leader. `callback` is called exactly once. */
   propose(data: Uint8Array, callback: ProposalCallback): void {
     if (this.#refuseEarly(callback)) return;
     this.#options.counters.proposals += 1;
@@ -56,7 +56,9 @@ export class Callers {
     });
   }
 
-  /** Leader only. `callback` is called when the change has been applied here. */
+  /**
+   * Proposes a membership change. Leader only. `callback` is called when the change has been applied on this member.
+   */
   proposeConfChange(change: ConfChange, callback: ProposalCallback): void {
     if (this.#refuseEarly(callback)) return;
     this.#options.guard(() => {
@@ -66,7 +68,7 @@ export class Callers {
     });
   }
 
-  /** Calls back when the model holds everything that was committed before this call (a linearizable read). */
+  /** Calls back when the model contains everything that was committed before this call (a linearizable read). */
   read(callback: ReadCallback): void {
     if (this.#stopped) return callback(new QuorateError('stopping'));
     this.#options.counters.reads += 1;
@@ -89,17 +91,17 @@ export class Callers {
     return refusal.code === 'storage-full' ? storageFull(this.#options.core().status(), 'refused') : asError(refusal);
   }
 
-  /** Whether a turn has something to ask of the core. */
+  /** Whether there are queued reads that the next turn must pass to the core. */
   get anyDue(): boolean {
     return this.#reads.anyTaken;
   }
 
-  /** Asks the core for everything that is due in this turn. */
+  /** Passes the queued reads to the core. */
   ask(): void {
     if (this.#reads.anyTaken) this.#askToRead();
   }
 
-  /** All reads of one turn share a round of confirmation. */
+  /** All reads of one turn share one ReadIndex request. */
   #askToRead(): void {
     const requestId = this.#nextId();
     const result = this.#options.core().readIndex(requestId);
@@ -108,7 +110,7 @@ export class Callers {
 
   settle(ready: Ready): void {
     for (const { requestId, result } of ready.readResults) {
-      // This read needs entries that do not fit on the full disk, so another member has to answer it.
+      // This read needs entries that do not fit on the full disk, so another member has to serve it.
       const outOfReach = result.ok && result.index > this.#options.fullDisk.reach;
       if (outOfReach) this.#reads.refused(requestId, new QuorateError('behind'));
       else if (result.ok) this.#reads.confirmed(requestId, result.index);
@@ -137,7 +139,10 @@ export class Callers {
     if (leadership.leader === undefined) this.#reads.leaderGone();
   }
 
-  /** No majority can store the commands that wait: tell their callers, who could wait for ever. */
+  /**
+   * Fails the waiting commands with `storage-full`. No quorum can store them, so their callers could otherwise wait
+   * forever.
+   */
   refuseWaiting(): void {
     this.#proposals.refuseWaiting(storageFull(this.#options.core().status(), 'waiting'));
   }

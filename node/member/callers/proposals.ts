@@ -1,7 +1,7 @@
 /**
- * Callers that wait for the outcome of their commands. Each callback is called exactly once: with the entry after it was
- * applied here, or with the reason why the outcome is unknown. The caller passes in time and applied entries; this file
- * sends nothing.
+ * Tracks the callers that are waiting for the outcome of their commands. Each callback is called exactly once: with the
+ * entry after it was applied on this member, or with the reason why the outcome is unknown. This class sends nothing;
+ * its owner supplies the clock and the applied entries.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Outcome } from '../../model/index.js';
@@ -15,7 +15,9 @@ export interface AppliedEntry {
   readonly outcome: Outcome;
 }
 
-/** Outcome of a command. A refusal by the model is an outcome too, in `entry.outcome`. */
+/**
+ * Outcome of a proposal. A command that the model rejected still has `ok: true`; the rejection is in `entry.outcome`.
+ */
 export type ProposalOutcome =
   | { readonly ok: true; readonly entry: AppliedEntry }
   | { readonly ok: false; readonly error: QuorateError };
@@ -27,22 +29,25 @@ interface Waiting {
   readonly callback: ProposalCallback;
 }
 
-/** Commands that wait for their commit; more are refused as `overloaded`. */
+/** Maximum number of commands that wait to be committed. Further commands are rejected as `overloaded`. */
 export const waitingMax = 16_384;
-/** Entries applied last, for answers to forwarded proposals that arrive after the entry was applied. */
+/**
+ * Number of recently applied entries to keep, in case the reply to a forwarded proposal arrives after its entry is
+ * applied.
+ */
 const rememberedMax = 1_024;
-/** A forwarded proposal that was not applied here by then is answered `timeout`. */
+/** A forwarded proposal fails with `timeout` if this member has not applied it within this time. */
 const forwardedTimeoutMs = 5_000;
 
 export class PendingProposals {
   readonly #clock: Clock;
   readonly #committed: (latencyMs: number, nowMs: number) => void;
   readonly #waiting = new Map<Index, Waiting>();
-  /** Forwarded proposals without an answer from the leader. */
+  /** Forwarded proposals that have no outcome yet, by proposal id. */
   readonly #forwarded = new Map<string, { readonly callback: ProposalCallback; readonly cancel: () => void }>();
   readonly #remembered = new Map<Index, AppliedEntry>();
 
-  /** `committed` is called with the latency of each proposal and the present time. */
+  /** `committed` is called with the latency of each committed proposal and the current time. */
   constructor(clock: Clock, committed: (latencyMs: number, nowMs: number) => void) {
     this.#clock = clock;
     this.#committed = committed;
@@ -59,32 +64,36 @@ export class PendingProposals {
   /** Waits for the entry that the leader appended at `index` in `term`. */
   await(index: Index, term: Term, callback: ProposalCallback): void {
     const before = this.#waiting.get(index);
-    // Two leaders used the same index, and the answer of the first came late: the log can only hold the newer leader's
-    // entry.
+    // Two leaders used the same index, and the older leader's reply arrived late. Only the newer leader's entry can be
+    // in the log.
     if (before !== undefined && before.term > term) return callback(leadershipLost());
     this.#waiting.set(index, { term, since: this.#clock.monotonicMs(), callback });
     before?.callback(leadershipLost());
   }
 
-  /** Waits for the leader's answer to a forwarded proposal. */
+  /** Waits for the leader's reply to a forwarded proposal. */
   forwarded(proposalId: string, callback: ProposalCallback): void {
     const cancel = this.#clock.after(forwardedTimeoutMs, () => this.refused(proposalId, new QuorateError('timeout')));
     this.#forwarded.set(proposalId, { callback, cancel });
   }
 
-  /** The leader of `term` has appended the proposal at `index`. The entry may have been applied here before this answer came. */
+  /**
+   * Handles the reply that the leader of `term` has appended a forwarded proposal at `index`. This member may have
+   * applied the entry before the reply arrived.
+   */
   appended(proposalId: string, index: Index, term: Term, own: { readonly applied: Index; readonly term: Term }): void {
     if (!this.#forwarded.has(proposalId)) return;
     if (index > own.applied && term === own.term) {
       this.await(index, term, (outcome) => this.#settle(proposalId, outcome));
       return;
     }
-    // The leader of that term is deposed, and waiting callers were told so before this answer was handled.
+    // Either the index is already applied, or the leader of that term has been deposed. `leadershipChanged` has already
+    // run in that case, so nothing would end the wait.
     const entry = this.#remembered.get(index);
     this.#settle(proposalId, entry?.term === term ? { ok: true, entry } : leadershipLost());
   }
 
-  /** The leader has refused a forwarded proposal, or it has timed out. */
+  /** Fails a forwarded proposal that the leader has rejected or that has timed out. */
   refused(proposalId: string, error: QuorateError): void {
     this.#settle(proposalId, { ok: false, error });
   }
@@ -103,7 +112,10 @@ export class PendingProposals {
     waiting.callback({ ok: true, entry });
   }
 
-  /** Entries appended in another term may survive or not. Only a retry with the same request id can tell. */
+  /**
+   * Fails the waiting proposals, except those that this member appended in the term that it still leads. Their entries
+   * may or may not be committed, and only a retry with the same request id can find out.
+   */
   leadershipChanged(leadership: Leadership): void {
     for (const [index, waiting] of this.#waiting) {
       if (leadership.role === 'leader' && waiting.term === leadership.term) continue;
@@ -112,7 +124,9 @@ export class PendingProposals {
     }
   }
 
-  /** Answers all waiting callers. Their entries stay in the log, and may still be committed later. */
+  /**
+   * Fails the proposals that wait for their commit. Their entries stay in the log, and may still be committed later.
+   */
   refuseWaiting(error: QuorateError): void {
     const waiting = [...this.#waiting.values()];
     this.#waiting.clear();
@@ -133,7 +147,7 @@ export class PendingProposals {
   }
 }
 
-/** A function, because creating an error costs more than the rest of a proposal. */
+/** Creates the error only when it is needed, because creating an error costs more than the rest of a proposal. */
 function leadershipLost(): ProposalOutcome {
   return { ok: false, error: new QuorateError('leadership-lost') };
 }

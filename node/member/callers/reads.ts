@@ -1,6 +1,7 @@
 /**
- * Callers that wait to read. All reads of one turn are taken together (`take`), the leader confirms them for an index, and
- * they are answered once the model here has reached that index. Each callback is called exactly once.
+ * Tracks the callers that are waiting to read. The reads of one turn are queued with `take` and sent as one ReadIndex
+ * request. The leader confirms a read index, and the reads are answered once the local model has reached that index.
+ * Each callback is called exactly once.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Index } from '../../raft/index.js';
@@ -28,7 +29,10 @@ export class PendingReads {
     this.#taken.push(callback);
   }
 
-  /** The taken reads share one round of confirmation. `refusal`: the core refused the request. */
+  /**
+   * Records that the queued reads were sent as one request. If `refusal` is set, the core rejected it and the reads
+   * fail.
+   */
   sent(requestId: string, refusal: QuorateError | null): void {
     const callbacks = this.#taken;
     this.#taken = [];
@@ -44,7 +48,7 @@ export class PendingReads {
     for (const callback of this.#withdraw(requestId)) callback(refusal);
   }
 
-  /** Answers reads up to `applied`, the present index of the model. */
+  /** Answers the reads whose read index is at most `applied`, the current index of the model. */
   answer(applied: Index): void {
     if (this.#ready.length === 0) return;
     const due = this.#ready.filter((each) => each.index <= applied);
@@ -53,8 +57,8 @@ export class PendingReads {
   }
 
   /**
-   * Without a leader, this member receives no more entries. If it was removed without knowing that, these reads would wait
-   * for ever.
+   * Fails the confirmed reads that are still waiting for entries. Without a leader, this member receives no more
+   * entries. If it was removed without knowing it, these reads would wait forever.
    */
   leaderGone(): void {
     const ready = this.#ready;

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Refusal } from '../../raft/index.js';
 
-/** Turns a refusal of the core into an error with a code of the protocol. */
+/** Converts a refusal from the core into an error with a protocol error code. */
 export function asError(refusal: Refusal<string>): QuorateError {
   const details = refusal.leader === undefined ? undefined : { leader: refusal.leader };
   switch (refusal.code) {

@@ -1,4 +1,4 @@
-/** Proposals and reads of a replica, as promises. */
+/** Promise-based wrappers for a replica's proposals and reads. */
 import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
 import { type Command, encodeCommand } from '../../model/index.js';
 import type { AppliedEntry, Replica } from '../replica.js';
@@ -6,7 +6,7 @@ import type { AppliedEntry, Replica } from '../replica.js';
 /** The id and the sender of a request. */
 export interface RequestContext {
   readonly requestId: string;
-  /** The id of the command's first request, if this is a later one. */
+  /** If this is a later request of a command that makes several changes: the id of the first request. */
   readonly partOf?: string | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
@@ -26,7 +26,7 @@ export function readBarrier(replica: Replica): Promise<void> {
   });
 }
 
-/** The reason why a committed command changed nothing. */
+/** The error that explains why a committed command changed nothing. */
 export function refusalOf(outcome: AppliedEntry['outcome']): QuorateError {
   if (outcome.type !== 'refused') return new QuorateError('internal', `the command came out as ${outcome.type}`);
   const code = isErrorCode(outcome.code) ? outcome.code : 'internal';

@@ -1,16 +1,16 @@
 /**
- * Writes the log while the disk is slow. The sync runs outside the main thread, so that heartbeats, reads and the status go on.
- * One sync runs at a time; the Readies that arrive meanwhile are collected into the next write, and the messages that depend on
- * them wait until that is durable.
+ * Writes the log while the disk is slow. The sync runs off the main thread, so that heartbeats, reads and status
+ * updates continue. Only one sync runs at a time. Readies that arrive in the meantime are merged into the next write,
+ * and the messages that depend on them wait until that write is durable.
  */
 import type { Ready } from '../../raft/index.js';
 import { HeldWrites } from './held-writes.js';
 
 export interface BackgroundWritesHooks {
-  /** Stores the contents of a Ready. Returns the sync, or undefined if none is needed. */
+  /** Stores the contents of a Ready. Returns a promise for the sync, or undefined if no sync is needed. */
   readonly write: (ready: Ready) => Promise<void> | undefined;
   readonly durable: (ready: Ready) => void;
-  /** The write threw, and nothing of it was stored. */
+  /** Called when `write` threw, and nothing was stored. */
   readonly refused: (ready: Ready, error: unknown) => void;
   readonly failed: (error: unknown) => void;
   /** Runs work unless the member has stopped. */
@@ -27,7 +27,10 @@ export class BackgroundWrites {
     this.#hooks = hooks;
   }
 
-  /** Whether a write is not durable yet; later Readies must then come here too, to keep their order. */
+  /**
+   * Whether a write is not durable yet. While this is true, all later Readies must be added here too, to keep their
+   * order.
+   */
   get isBusy(): boolean {
     return this.#isSyncing;
   }
@@ -38,7 +41,7 @@ export class BackgroundWrites {
     if (!this.#isSyncing) this.#writeNext();
   }
 
-  /** Calls back once, when all writes have ended. Only for use while `isBusy`. */
+  /** Calls back once, when all writes have finished. May be called only while `isBusy`. */
   whenIdle(callback: () => void): void {
     this.#whenIdle = callback;
   }

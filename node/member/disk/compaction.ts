@@ -1,6 +1,7 @@
 /**
- * Compacts the log up to the position of the model, when enough entries have been applied. A leader keeps the entries that a
- * follower needs after its snapshot: otherwise a transfer that outlasts one compaction would be repeated for ever.
+ * Compacts the log up to the position of the model, when enough entries have been applied. A leader retains the entries
+ * that a follower will need after its snapshot. Otherwise a snapshot transfer that takes longer than the compaction
+ * interval would be repeated forever.
  */
 import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entry, Index, ProgressView } from '../../raft/index.js';
@@ -9,7 +10,7 @@ import { isStorageFull } from './full-disk.js';
 
 /** When to compact the log, and how many entries to keep for followers that lag a little. */
 export interface CompactionPolicy {
-  /** Entries applied since the last compaction. */
+  /** Number of applied entries between two compactions. */
   readonly everyEntries: number;
   readonly keepEntries: number;
 }
@@ -17,23 +18,28 @@ export interface CompactionPolicy {
 export const defaultCompaction: CompactionPolicy = { everyEntries: 20_000, keepEntries: 10_000 };
 
 /**
- * Bound on the entries kept for followers: twice the size of the model, and at least this. A follower that falls further behind
- * during one transfer receives data more slowly than it is written.
+ * The entries retained for followers are limited to twice the size of the model, or to this value if it is larger. A
+ * follower that falls further behind during one transfer is receiving data more slowly than the cluster writes it.
  */
 export const heldBytesMin = 256 << 20;
 /** Size of an entry in the log without its data. */
 const entryOverheadBytes = 64;
-/** An install keeps a follower silent for a while. After this many ticks (a minute), nothing is kept for it. */
+/**
+ * A follower is silent while it installs a snapshot. After this many ticks (a minute), no entries are retained for it.
+ */
 const silentTicksMax = 6_000;
 
 export interface CompactionOptions {
   readonly storage: Storage;
   readonly policy?: CompactionPolicy;
   readonly applied: () => Index;
-  /** The members as this leader sees them; empty on a follower. */
+  /** The leader's progress for each member; empty on a follower. */
   readonly followers: () => readonly Pick<ProgressView, 'isCatchingUp' | 'match' | 'full' | 'silentTicks'>[];
   readonly compacted: (firstIndex: Index) => void;
-  /** Storage syncs the model before it compacts, and the full disk has taken back a part of the model. */
+  /**
+   * Called when the disk may have been too full for the model sync that precedes a compaction, which rolls the model
+   * back.
+   */
   readonly modelFellBack: () => void;
   readonly failed: (error: unknown) => void;
 }
@@ -42,7 +48,7 @@ export class Compaction {
   readonly #options: CompactionOptions;
   #compactedAt: Index;
   #compacting = false;
-  /** Number and size of the entries applied since the start, for the average size of an entry. */
+  /** Number and total size of the entries applied since the start, used to estimate the size of an entry. */
   readonly #seen = { entries: 0, bytes: 0 };
 
   constructor(options: CompactionOptions) {
@@ -50,12 +56,12 @@ export class Compaction {
     this.#compactedAt = options.storage.raft.firstIndex() - 1;
   }
 
-  /** A snapshot has replaced the log up to `index`. */
+  /** Records that a snapshot has replaced the log up to `index`. */
   restartAt(index: Index): void {
     this.#compactedAt = index;
   }
 
-  /** Compacts the log up to the position of the model, regardless of the policy. Resolves to the first index that is left. */
+  /** Compacts the log up to the position of the model, regardless of the policy. Resolves to the new first index. */
   async compact(): Promise<Index> {
     const { storage, applied, compacted } = this.#options;
     const firstIndex = await storage.compactLog(applied());
@@ -64,7 +70,7 @@ export class Compaction {
     return firstIndex;
   }
 
-  /** Called with the entries that were just applied. */
+  /** Starts a compaction if one is due. Called with the entries that were just applied. */
   compactWhenDue(entries: readonly Entry[]): void {
     this.#seen.entries += entries.length;
     for (const entry of entries)
@@ -73,7 +79,7 @@ export class Compaction {
     if (this.#compacting || applied() - this.#compactedAt < policy.everyEntries + policy.keepEntries) return;
     const through = applied() - policy.keepEntries;
     if (this.#isNeededByFollower(through)) {
-      // Look again after a tenth of the interval.
+      // Check again after a tenth of the interval.
       this.#compactedAt += Math.ceil(policy.everyEntries / 10);
       return;
     }
@@ -86,9 +92,9 @@ export class Compaction {
       },
       (error: unknown) => {
         this.#compacting = false;
-        // Syncing the model needs a file descriptor.
+        // Syncing the model needs a file descriptor, so running out of those is treated like a full disk.
         if (!isStorageFull(error) && toQuorateError(error).code !== 'too-many-files') return failed(error);
-        // Try again later; the log still holds every entry.
+        // Retry later. The log still has every entry.
         this.#compactedAt = applied() - policy.keepEntries;
         modelFellBack();
       },

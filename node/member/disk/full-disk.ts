@@ -1,9 +1,10 @@
 /**
- * Handles a full disk on a member. It keeps the writes that failed (`HeldWrites`), tells the core that the member can
- * promise nothing (`Writable`), and tries again at growing intervals until there is room. If the model's gathered
- * transaction could not be written, the model falls back behind the applied index. The member then applies the missing
- * entries from the log again, so that reads are served, and retries the transaction in the same way. docs/storage.md
- * describes the effect on a cluster.
+ * Handles a full disk on a member. It keeps the failed writes (`HeldWrites`), tells the core not to vote or acknowledge
+ * entries (`Writable`), and retries with backoff until there is room.
+ *
+ * The model batches its changes in an open transaction. If that transaction cannot be written, the model rolls back to
+ * before the applied index. The member then reapplies the missing entries from the log so that it can serve reads, and
+ * retries the transaction with the same backoff. docs/storage.md describes the effect on a cluster.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Index, RaftStatus, Ready, Writable } from '../../raft/index.js';
@@ -13,23 +14,23 @@ import { HeldWrites } from './held-writes.js';
 export interface FullDiskHooks {
   readonly clock: Clock;
   /**
-   * Stores the contents of a Ready, acknowledges them to the core and sends the messages that depend on them. Rejects with
-   * `storage-full`.
+   * Stores the contents of a Ready, reports them to the core as persisted, and sends the messages that depend on them.
+   * Rejects with `storage-full` if there is no room.
    */
   store(ready: Ready): Promise<void>;
-  /** Present index of the model. */
+  /** Current index of the model. */
   modelIndex(): Index;
   /** Index of the last committed entry from the core. */
   committedIndex(): Index;
   /** Applies committed entries from the log, up to this index. May throw `storage-full`. */
   replay(through: Index): void;
-  /** Commits the changes gathered in the model. May throw `storage-full`. */
+  /** Commits the model's open transaction. May throw `storage-full`. */
   commitModel(): void;
-  /** Called when the log or the model becomes writable, or stops being so. */
+  /** Called when the log or the model becomes writable or unwritable. */
   writable(writable: Writable): void;
-  /** Called when the disk is full, or has room again. */
+  /** Called when the disk becomes full, or has room again. */
   changed(full: boolean): void;
-  /** Called after another failed attempt; `number` counts them. */
+  /** Called after each failed retry, with the number of attempts so far. */
   failedAgain(number: number): void;
   /** Called with any error other than a full disk. */
   failed(error: unknown): void;
@@ -37,15 +38,18 @@ export interface FullDiskHooks {
 
 const retryFirstMs = 50;
 const retryLastMs = 2_000;
-/** Entries that the model gathers while it cannot be written: fewer than its store would write by itself. */
+/**
+ * Maximum number of entries in the model's open transaction while the model cannot be written. This is below the
+ * threshold at which the model store commits automatically.
+ */
 const gatheredMax = 1_000;
 
 export class FullDisk {
   readonly #hooks: FullDiskHooks;
   #held: HeldWrites | undefined;
-  /** Writes that are being tried again; later ones are held behind them. */
+  /** The writes that are being retried right now. Later writes queue behind them in `#held`. */
   #storing: HeldWrites | undefined;
-  /** Index of the model on disk, while it cannot be written. */
+  /** While the model cannot be written: the index of the model on disk. */
   #modelFloor: Index | undefined;
   #attempts = 0;
   #told: Writable = { log: true, model: true };
@@ -76,32 +80,34 @@ export class FullDisk {
     return Math.min(inLog, inModel);
   }
 
-  /** Holds a Ready that could not be stored, or that comes after one. */
+  /** Queues a Ready that could not be stored, or that follows such a Ready. */
   hold(ready: Ready): void {
     if (this.#held === undefined) this.#held = new HeldWrites(ready);
     else this.#held.add(ready);
     this.#begin();
   }
 
-  /** The model could not be written and has lost its gathered changes. */
+  /** Handles a failed write of the model, which has rolled back its open transaction. */
   modelFellBack(): void {
     this.#modelFloor = this.#hooks.modelIndex();
     this.#gather();
     this.#begin();
   }
 
-  /** Applies entries committed meanwhile, as far as the model may gather changes. */
+  /**
+   * While the model cannot be written, applies newly committed entries to its open transaction, up to `gatheredMax`.
+   */
   gather(): void {
     if (this.#modelFloor !== undefined) this.#gather();
   }
 
-  /** A snapshot has replaced the model. */
+  /** Records that a snapshot or a restore has replaced the model, which is therefore on disk again. */
   modelReplaced(): void {
     this.#modelFloor = undefined;
     this.#tell();
   }
 
-  /** Nothing is written after this, not even by an attempt that is in progress. */
+  /** Stops retrying. Nothing is written after this, not even by an attempt that is in progress. */
   stop(): void {
     this.#isStopped = true;
     this.#cancel?.();
@@ -182,15 +188,15 @@ export class FullDisk {
     try {
       this.#hooks.replay(Math.min(this.#hooks.committedIndex(), floor + gatheredMax));
     } catch (error) {
-      // Even the memory for these entries is missing, so reads that need them wait for the next attempt.
+      // There is no room even to apply these entries, so reads that need them wait for the next attempt.
       if (!isStorageFull(error)) throw error;
     }
   }
 }
 
 /**
- * The error for refused or waiting writes: either this member's disk is full, or too many disks are full for a quorum. In
- * the second case it is `lasting`: asking again at once is useless.
+ * Builds the error for a rejected or waiting write. Either this member's disk is full, or so many disks are full that
+ * there is no quorum. In the second case the error is marked `lasting`, because an immediate retry is pointless.
  */
 export function storageFull({ quorumHasRoom, progress }: RaftStatus, write: 'refused' | 'waiting'): QuorateError {
   if (quorumHasRoom) return new QuorateError('storage-full');
@@ -209,7 +215,10 @@ export function isStorageFull(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'storage-full';
 }
 
-/** Writes now, or as soon as the disk has room. For records that a restarted controller would learn again. */
+/**
+ * Writes now, or retries until the disk has room. Use it only for records that a controller would learn again after a
+ * restart.
+ */
 export function writeWhenRoom(clock: Clock, write: () => void): void {
   try {
     write();

@@ -1,10 +1,10 @@
 /**
- * Collects the writes that failed on a full disk into one, until there is room. The core goes on meanwhile (see `Writable`)
- * and adds to it: new terms, and answers that may be sent only after the write.
+ * Merges Readies that cannot be written yet, because the disk is full or a sync is running, into one write. The core
+ * keeps running in the meantime (see `Writable`), and may add new terms, and replies that must wait for the write.
  */
 import type { Entry, HardState, Index, Message, Ready, SnapshotMeta } from '../../raft/index.js';
 
-/** Bound on held answers. The oldest are dropped first, as if the network had lost them. */
+/** Maximum number of held messages. The oldest are dropped first, as if the network had lost them. */
 const messagesMax = 1_000;
 
 export class HeldWrites {
@@ -49,7 +49,10 @@ export class HeldWrites {
     if (from !== undefined) this.#messages = this.#messages.filter((message) => !acknowledges(message, from));
   }
 
-  /** Returns one Ready, to be stored and acknowledged like any other. Its committed entries were applied when they were held. */
+  /**
+   * Returns the merged Ready, to be stored and acknowledged like any other. It has no committed entries, because those
+   * were applied when the original Readies were held.
+   */
   ready(): Ready {
     return {
       ...this.#last,
@@ -71,7 +74,10 @@ export class HeldWrites {
   }
 }
 
-/** Whether the message acknowledges a replaced entry. Such an entry never reaches the disk, so its leader must not count it. */
+/**
+ * Whether the message acknowledges an entry at or after `index`. Such entries were replaced and will never reach the
+ * disk, so their leader must not count them.
+ */
 function acknowledges(message: Message, index: Index): boolean {
   return message.type === 'appendReply' && !message.rejected && message.index >= index;
 }

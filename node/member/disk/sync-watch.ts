@@ -1,13 +1,14 @@
 /**
- * Judges the speed of the disk from the duration of its syncs, in elapsed time. A sync that has not returned yet counts too.
- * While the disk is suspect, the watch measures it by itself, so that an idle controller notices both the fault and its end.
+ * Decides whether the disk is slow, from the elapsed time of its syncs. A sync that has not returned yet counts too.
+ * While the disk may be slow, the watch also runs probe syncs, so that an idle controller detects both the fault and
+ * the recovery.
  */
 import type { Clock } from '../clock.js';
 import { isStorageFull } from './full-disk.js';
 
 export interface SyncWatchHooks {
   readonly clock: Clock;
-  /** Writes and syncs something small; absent if the store cannot. */
+  /** Writes and syncs a small amount of data; undefined if the store does not support that. */
   readonly probe: (() => Promise<void>) | undefined;
   /** Called when the disk becomes slow, or fast again. */
   readonly changed: (isSlow: boolean, syncMs: number) => void;
@@ -15,16 +16,16 @@ export interface SyncWatchHooks {
 }
 
 /**
- * With several syncs of this length in a row, heartbeats would suffer, so the following syncs leave the main thread for a while.
- * That costs throughput, so a single one is not enough: a checkpoint or a busy processor takes that long on a fast disk too.
+ * Several consecutive syncs of this length would delay heartbeats, so later syncs move off the main thread for a while.
+ * That costs throughput, so one such sync is not enough: a checkpoint or a busy CPU can cause it on a fast disk too.
  */
 const blockingMsMax = 25;
 const backgroundForMs = 60_000;
-/** The disk is slow after `slowSyncsMin` syncs of this length in a row, or after a single one of `verySlowMs`. */
+/** The disk counts as slow after `slowSyncsMin` consecutive syncs of this length, or after one sync of `verySlowMs`. */
 const slowMs = 100;
 const slowSyncsMin = 3;
 const verySlowMs = 1_000;
-/** The disk is fast again after this time without a slow sync. */
+/** The disk counts as fast again after this time without a slow sync. */
 const calmMs = 3_000;
 const lookEveryMs = 250;
 
@@ -49,7 +50,7 @@ export class SyncWatch {
     return this.#hooks.clock.monotonicMs() < this.#backgroundUntilMs;
   }
 
-  /** Time for which the oldest unfinished sync has been running. */
+  /** How long the oldest unfinished sync has been running. */
   get runningMs(): number {
     const [oldest] = this.#running;
     return oldest === undefined ? 0 : this.#hooks.clock.monotonicMs() - oldest.atMs;
@@ -61,7 +62,7 @@ export class SyncWatch {
     return longestMs < slowMs ? 0 : Math.round(longestMs);
   }
 
-  /** Notes a finished sync. */
+  /** Records a finished sync. */
   note(durationMs: number): void {
     if (this.#recent.push(durationMs) > slowSyncsMin) this.#recent.shift();
     const isBlocking = this.#recent.length === slowSyncsMin && this.#recent.every((each) => each >= blockingMsMax);

@@ -1,36 +1,41 @@
 /**
- * The start-up table: it maps the findings in a data directory and the wishes in the configuration to exactly one outcome.
- * The first rule that fits decides, and the last rule fits everything. This file
- * performs no action: it names the action, or the reason to refuse and the command that solves the problem.
+ * The start-up table, which maps the state of a data directory and the start settings to exactly one outcome. The first
+ * matching rule decides, and the last rule matches everything. This file has no side effects: it returns either the
+ * action to take, or the reason for refusing to start and the command that solves the problem.
  */
 import type { ErrorCode } from '../../../messaging/errors.js';
 import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
 import { type DirectoryFacts, fitOf, fitValues } from '../../storage/directory/inspect.js';
 
-/** The wishes of the configuration and the command line. */
+/** The start settings from the configuration and the command line. */
 export interface StartWish {
   readonly clusterName: string;
   readonly nodeId: string;
-  /** Begin a new cluster. */
+  /** Start a new cluster. */
   readonly bootstrap: boolean;
   /** Serve routers alone, without a cluster. */
   readonly standalone?: boolean;
-  /** Begin a new cluster on the model in this snapshot file. */
+  /** Start a new cluster from the model in this snapshot file. */
   readonly restoreFrom: string | null;
-  /** Go on alone from what this directory holds, after the quorum was lost for good. */
+  /** Continue as the only voter with the data in this directory, after the quorum was lost for good. */
   readonly recover: boolean;
 }
 
-/** Findings and wishes, reduced to the values that the decision depends on. Every combination is tested. */
+/**
+ * The directory's state and the settings, reduced to the values that the decision depends on. Every combination is
+ * tested.
+ */
 export const situationValues = {
   lock: ['free', 'held'],
   schema: ['current', 'older', 'newer'],
   damage: ['none', 'found'],
-  /** The owner that the directory names. */
+  /** The owner that is recorded in the directory. */
   owner: ['nobody', 'us', 'other-cluster', 'other-node'],
   /**
-   * `contacted`: a leader has sent it messages, and its promises are stored, but it belongs to no cluster yet. `joining`: it
-   * has a cluster's identity, but no history yet. `standalone`: it serves alone, and has no log.
+   * The Raft state in the directory:
+   * - `contacted`: it has stored promises to a leader that sent it messages, but belongs to no cluster yet.
+   * - `joining`: it has a cluster's identity, but no log entries yet.
+   * - `standalone`: it belongs to a standalone controller, and has no log.
    */
   raft: ['none', 'contacted', 'joining', 'standalone', 'member'],
   model: ['none', 'legacy', 'raft'],
@@ -44,20 +49,23 @@ export type Situation = { readonly [Key in keyof typeof situationValues]: (typeo
 export type StartAction =
   /** Wait to be joined to a cluster. */
   | 'start-blank'
-  /** Begin a new cluster with this controller as its only voter. */
+  /** Start a new cluster with this controller as its only voter. */
   | 'bootstrap'
-  /** Begin to serve alone, with an empty model. */
+  /** Become a standalone controller, with an empty model. */
   | 'begin-standalone'
   | 'start-member'
   | 'start-standalone'
-  /** Answer only that it was removed. */
+  /** Answer requests only with the notice that this controller was removed. */
   | 'serve-as-removed'
-  /** Begin a new cluster, with a new timeline, on the model of a snapshot. */
+  /** Start a new cluster, on a new timeline, from the model in a snapshot. */
   | 'restore'
-  /** Begin a new timeline, with this controller as the only voter, on the model and log that are here. */
+  /** Start a new timeline from the model and log in this directory, with this controller as the only voter. */
   | 'recover';
 
-/** A setting that begins a cluster or a standalone controller. It has no effect on a controller with a history. */
+/**
+ * A setting that initializes a cluster or a standalone controller. It has no effect on a controller that already has
+ * data.
+ */
 export type BeginningSetting = 'bootstrap' | 'standalone' | 'restore';
 
 export type StartOutcome =
@@ -66,14 +74,14 @@ export type StartOutcome =
       readonly rule: string;
       /** Settings that were given and have no effect. */
       readonly ignored: readonly BeginningSetting[];
-      /** The schema is older and is brought up to date first. */
+      /** Whether the schema is older and must be migrated first. */
       readonly migrate: boolean;
     }
   | {
       readonly outcome: 'refuse';
       readonly rule: string;
       readonly code: ErrorCode;
-      /** The finding, in one sentence. */
+      /** The problem that was found, in one sentence. */
       readonly found: string;
       /** The solution, in one sentence with a command. */
       readonly remedy: string;
@@ -89,7 +97,7 @@ interface Refusal {
 
 export interface StartRule {
   readonly name: string;
-  /** The rule fits if each named part of the situation has one of these values. */
+  /** The rule matches if each listed field of the situation has one of the given values. */
   readonly when: Pattern;
   readonly outcome: StartAction | Refusal;
 }
@@ -99,16 +107,19 @@ const resetAndJoin =
 const reset =
   'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), start it with a new --id, and join that: `quorate members join ID`.';
 
-/** No other controller can provide the model, so the remedy is a new beginning. */
+/** The remedy for a standalone controller. No other controller can provide the model, so it has to start over. */
 const resetAndBegin =
   'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), and start from a snapshot of it: `quorate restore --from FILE --id {node} --data-dir {directory}`; without a snapshot, start with --standalone and an empty model.';
 
 const otherSource =
   'Recover on another surviving controller. If there is none, create a new cluster from the newest snapshot: `quorate restore --from FILE --id ID --data-dir DIR`.';
 
-/** `{directory}`, `{node}`, `{cluster}`, `{details}` and `{file}` are filled in. The order matters. */
+/**
+ * The rules, in order of precedence. `fillIn` replaces `{directory}`, `{node}`, `{cluster}`, `{details}`, `{asked}` and
+ * `{file}` in their texts.
+ */
 export const startRules: readonly StartRule[] = [
-  // Findings that rule out any further look.
+  // Problems that rule out a start, whatever else the directory contains.
   {
     name: 'another process has it',
     when: { lock: ['held'] },
@@ -171,7 +182,7 @@ export const startRules: readonly StartRule[] = [
     },
   },
 
-  // Removed: never served, whatever else the directory holds.
+  // A removed controller never serves its data, whatever else the directory contains.
   {
     name: 'removed, to recover',
     when: { removed: ['yes'], asked: ['recover'] },
@@ -202,7 +213,7 @@ export const startRules: readonly StartRule[] = [
     },
   },
 
-  // Raft state and owner are written together, so one without the other is damage.
+  // The Raft state and the owner are written together, so one without the other means that the directory is damaged.
   {
     name: 'raft state of nobody',
     when: { owner: ['nobody'], raft: ['joining', 'standalone', 'member'] },
@@ -222,7 +233,7 @@ export const startRules: readonly StartRule[] = [
     },
   },
 
-  // Mixed histories: never served together, whatever else was found or requested.
+  // A log and a model from different histories are never used together, whatever else was found or requested.
   {
     name: 'log and model of different clusters',
     when: { fit: ['other-cluster'] },
@@ -380,7 +391,7 @@ export const startRules: readonly StartRule[] = [
     },
   },
 
-  // Both are there, and one is older than the other.
+  // Both the log and the model exist, but one may be older than the other.
   {
     name: 'model older than the log reaches back, to recover',
     when: { fit: ['model-behind-log'], asked: ['recover'] },
@@ -412,7 +423,7 @@ export const startRules: readonly StartRule[] = [
   { name: 'member', when: {}, outcome: 'start-member' },
 ];
 
-/** Returns the first rule that fits. The last rule fits everything. */
+/** Returns the first rule that matches. The last rule matches everything. */
 export function ruleFor(situation: Situation): StartRule {
   for (const rule of startRules) if (fits(rule.when, situation)) return rule;
   throw new Error('the last rule of the start-up table must fit everything');
@@ -450,7 +461,10 @@ export function decideStart(facts: DirectoryFacts, wish: StartWish): StartOutcom
   };
 }
 
-/** Settings without effect: a controller with a history does not begin again. They are reported, and not obeyed. */
+/**
+ * Returns the settings that have no effect, because a controller that has data is not initialized again. They are only
+ * reported.
+ */
 export function ignoredBy(action: StartAction, { asked }: Situation): readonly BeginningSetting[] {
   switch (asked) {
     case 'nothing':
@@ -458,7 +472,7 @@ export function ignoredBy(action: StartAction, { asked }: Situation): readonly B
     case 'several':
       return [];
     case 'standalone':
-      // This setting describes a standalone controller at every start, not only at its beginning.
+      // `standalone` is valid at every start of a standalone controller, not only at the first.
       return action === 'begin-standalone' || action === 'start-standalone' ? [] : [asked];
     case 'bootstrap':
     case 'restore':
@@ -523,7 +537,7 @@ function askedBy(wish: StartWish): readonly AskedFor[] {
   ];
 }
 
-/** Writes a value, together with its flag if the template has one before it. */
+/** Formats a value, together with its flag if the template has one before the placeholder. */
 type Quoting = (value: string, flag: string | undefined) => string;
 
 function fillIn(text: string, facts: DirectoryFacts, wish: StartWish, as: Quoting): string {
@@ -543,7 +557,7 @@ function fillIn(text: string, facts: DirectoryFacts, wish: StartWish, as: Quotin
   });
 }
 
-/** The finding in words, from the part of the facts that made the rule fit. */
+/** The text for `{details}`: describes the facts that made the rule match. */
 function detailsOf({ raft, model }: DirectoryFacts): string {
   const damage = [...raft.damage, ...model.damage];
   if (damage.length > 0) return damage.join(' ');

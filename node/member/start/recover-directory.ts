@@ -1,6 +1,6 @@
 /**
- * Recovery on the directory of a stopped controller: the start-up table decides whether it is allowed, and storage performs
- * it.
+ * Runs a recovery on the directory of a stopped controller. The start-up table decides whether it is allowed, and
+ * storage performs it.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
@@ -17,15 +17,15 @@ import {
 import { decideStart } from './decide-start.js';
 import { createTimelineUnasked } from './timeline.js';
 
-/** The owner of a directory that has lost its log, and with it the owner's name. */
+/** The owner as given by the operator, for a directory that has lost its log and with it the record of its owner. */
 export interface GivenOwner {
   readonly cluster: string | undefined;
   readonly node: string | undefined;
-  /** The operator knows that this controller was removed. */
+  /** The operator confirms the recovery even though this controller was removed. */
   readonly fromRemoved: boolean;
 }
 
-/** A survivor's directory, and whether recovery from it is possible. */
+/** Describes the directory of a surviving controller from which recovery is possible. */
 export interface RecoverableDirectory {
   readonly cluster: string;
   readonly node: string;
@@ -37,7 +37,10 @@ export interface RecoverableDirectory {
   readonly isRemoved: boolean;
 }
 
-/** @throws QuorateError the refusal of the start-up table: `removed`, `damaged`, `ambiguous-state`, … */
+/**
+ * Checks that the directory can be recovered, and describes it.
+ * @throws QuorateError the refusal from the start-up table, such as `removed`, `damaged` or `ambiguous-state`
+ */
 export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): RecoverableDirectory {
   const contents = contentsOf(facts);
   const node = given.node ?? contents.node;
@@ -77,7 +80,10 @@ export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): Re
   };
 }
 
-/** Recovers the directory, or leaves it unchanged. A controller started on it then leads a cluster of one. */
+/**
+ * Recovers the directory, or leaves it unchanged on failure. A controller started on it then leads a single-member
+ * cluster.
+ */
 export async function recoverDirectory(
   lock: DirectoryLock,
   given: GivenOwner & Pick<RecoverRequest, 'record' | 'onStep'> & { readonly now: () => number },

@@ -1,7 +1,7 @@
 /**
- * Counts the bytes given to a connection that the server has not yet received. The client library queues without a limit and
- * does not report the length of its queue. So this counter sends a ping from time to time: its answer proves that the server
- * has read everything before it.
+ * Counts the bytes that were published on a connection and that the server has not received yet. The client library
+ * queues without a limit, and does not report the length of its queue. This counter therefore sends a ping from time to
+ * time; the reply proves that the server has read everything sent before it.
  */
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 
@@ -18,7 +18,7 @@ export class Backlog {
     this.#connection = connection;
   }
 
-  /** Bytes that the server has not yet received; 0 if only the last few may be missing. */
+  /** Bytes that the server is not known to have received. Reported as 0 while no ping is outstanding. */
   get bytes(): number {
     return this.#isAsking ? this.#sentBytes - this.#takenBytes : 0;
   }
@@ -31,7 +31,7 @@ export class Backlog {
   async #ask(): Promise<void> {
     this.#isAsking = true;
     this.#askedAtBytes = this.#sentBytes;
-    // A lost connection also loses the queued bytes.
+    // If the flush fails, the connection is lost and its queue with it, so no bytes remain outstanding.
     const taken = await this.#connection.flush().then(
       () => this.#askedAtBytes,
       () => this.#sentBytes,

@@ -3,15 +3,17 @@ import type { Lane } from '../../../messaging/subjects.js';
 import type { Message } from '../../raft/types.js';
 
 export interface Transport {
-  /** Sends a message without waiting. Messages may be lost, repeated or late. */
+  /** Sends a message without waiting. Messages may be lost, duplicated or delayed. */
   send(message: Message): void;
-  /** Opens a new connection for entries, because entries or their answers do not arrive. */
+  /** Reopens the connection for entries. Called when entries or their acknowledgements do not arrive. */
   renew?(): void;
-  /** Sets the receiver of messages and replaces the previous one: a controller that recovers begins a new member. */
+  /**
+   * Sets the handler for incoming messages. It replaces the previous handler, because a recovery creates a new member.
+   */
   receive(handler: (message: Message) => void): void;
-  /** Asks one other controller something that is not Raft. Rejects with `timeout`, `no-responders` or the other's refusal. */
+  /** Sends a non-Raft request to another controller. Rejects with `timeout`, `no-responders` or the peer's error. */
   request(to: string, verb: PeerVerb, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
-  /** Sets the handler of requests. An error that it throws becomes the refusal for the asker. */
+  /** Sets the handler for requests. An error that it throws is returned to the requester. */
   answer(handler: (from: string, verb: string, body: Uint8Array) => Promise<Uint8Array>): void;
 }
 
@@ -20,25 +22,30 @@ export type PeerVerb =
   | 'history.read'
   /** Asks for a description of the snapshot for this follower. */
   | 'snapshot.describe'
-  /** Asks for a chunk of it. */
+  /** Asks for a chunk of that snapshot. */
   | 'snapshot.chunk'
-  /** Asks for the state of the file for a restore, and to fetch it from another member if it is missing. */
+  /**
+   * Asks for the state of the receiver's restore file, and tells the receiver which member to fetch it from if it is
+   * missing.
+   */
   | 'restore.ask'
-  /** Discards the file, when it is not needed any more. */
+  /** Tells the receiver to discard a restore file that is no longer needed. */
   | 'restore.discard'
-  /** Measures a candidate before it joins. */
+  /** Asks a controller for the measurements that are checked before it joins. */
   | 'candidate.probe'
   /** Tells a blank controller which cluster it joins. */
   | 'candidate.prepare'
-  /** Takes back the invitation to join. */
+  /** Withdraws the invitation to join. */
   | 'candidate.release'
-  /** Tells a blank controller that it is a member that lost its data, so that it receives the log before it votes. */
+  /** Tells a blank controller that it is a member that has lost its data, and must receive the log before it votes. */
   | 'member.return'
-  /** Several blank controllers begin a cluster: asks for a promise not to begin another one meanwhile. */
+  /**
+   * Asks the receiver to promise not to start another cluster while several blank controllers bootstrap one together.
+   */
   | 'bootstrap.promise'
-  /** All have promised, so the receiver begins the cluster, too. */
+  /** Tells the receiver that all founders have promised, so that it starts the cluster too. */
   | 'bootstrap.begin'
-  /** The sender is about to recover alone: asks for a promise not to do the same. */
+  /** The sender is about to recover as the only voter, and asks the receiver to promise not to do the same. */
   | 'recovery.claim'
   /** Asks whether the receiver knows that it was removed. */
   | 'membership.ask';

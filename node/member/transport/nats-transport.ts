@@ -32,19 +32,21 @@ export interface NatsTransportOptions {
   readonly incarnation: () => number;
   /** Protocol versions of this controller; default: all that this build understands. */
   readonly protocol?: VersionRange;
-  /** Null if this controller belongs to no cluster; then it neither sends nor receives Raft messages. */
+  /**
+   * The cluster id. Null if this controller belongs to no cluster; it then neither sends nor receives Raft messages.
+   */
   readonly clusterId: () => string | null;
-  /** The timeline that began this controller's log; null if it has no log. */
+  /** The timeline in which this controller's log began; null if it has no log. */
   readonly logTimeline: () => Timeline | null;
-  /** Called when a message of another log of the same cluster was dropped. */
+  /** Called when a message was dropped because it belongs to another log of the same cluster. */
   readonly onOtherLog: (from: string, logTimeline: Timeline, relation: OtherLog) => void;
   /** Called when a message was dropped because the controllers share no protocol version. */
   readonly onOtherVersion: (from: string, protocol: VersionRange) => void;
 }
 
-/** Bound on unsent bytes of a lane. Further messages are dropped, which Raft repairs by sending again. */
+/** Maximum unsent bytes per lane. Further messages are dropped, and Raft retransmits them. */
 const pendingBytesMax = 16 * 1024 * 1024;
-/** First byte of an answer between controllers. */
+/** The first byte of a reply between controllers, which marks it as a success or an error. */
 const answerOk = 0;
 const answerRefused = 1;
 
@@ -89,7 +91,10 @@ export class NatsTransport implements Transport {
     }
   }
 
-  /** Encodes a message. The leader usually sends the same entries to all followers in turn, so the last encoding is reused. */
+  /**
+   * Encodes a message. The leader usually sends the same entries to each follower in turn, so the last encoding is
+   * reused.
+   */
   #encode(clusterId: string, message: Message): Uint8Array {
     const { incarnation, logTimeline, protocol = supportedVersions } = this.#options;
     const envelope = {
@@ -154,7 +159,7 @@ export class NatsTransport implements Transport {
   }
 
   renew(): void {
-    // A connection that is closed, draining or lost already needs no renewal.
+    // Ignore errors: a connection that is already closed, draining or lost needs no reconnect.
     this.#options.bulk.reconnect().catch(() => undefined);
   }
 
@@ -164,7 +169,7 @@ export class NatsTransport implements Transport {
     return { control: control.bytes, bulk: bulk.bytes };
   }
 
-  /** Stops receiving. The owner closes the connections. */
+  /** Stops receiving. The connections stay open, and must be closed by their owner. */
   close(): void {
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#subscriptions.length = 0;
@@ -172,7 +177,7 @@ export class NatsTransport implements Transport {
 
   #decode(message: Msg): Message | undefined {
     const from = subjectToken(message.subject, 2);
-    // An empty message is a test of the sender's permissions, so count it apart from garbage.
+    // A sender publishes an empty message to test its permissions, so count it separately from undecodable messages.
     if (message.data.length === 0) return this.#drop('trial');
     const { nodeId, protocol, onOtherVersion } = this.#options;
     const decoded = decodeRaftMessage(message.data, from, nodeId, protocol);
@@ -191,7 +196,7 @@ export class NatsTransport implements Transport {
       this.#options.onOtherLog(from, logTimeline, relation);
       return this.#drop('other-log');
     }
-    // Each generation of an id counts its own incarnations.
+    // Each generation of an id has its own incarnation numbers.
     const { generation = 0 } = envelope.message;
     const sender = generation === 0 ? from : `${from}.${generation}`;
     if (envelope.incarnation < (this.#incarnations.get(sender) ?? 0)) return this.#drop('earlier-incarnation');
@@ -215,7 +220,7 @@ export class NatsTransport implements Transport {
   }
 }
 
-/** Converts a message of the core to its form on the wire. The two forms differ only in the answer to a forwarded proposal. */
+/** Converts a message of the core to its wire form. The two forms differ only in the reply to a forwarded proposal. */
 function toWire(message: Message): RaftWireMessage {
   return message as RaftWireMessage;
 }

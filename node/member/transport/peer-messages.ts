@@ -1,4 +1,4 @@
-/** Bodies and answers of requests between controllers, for a join, a removal or a restore. */
+/** Schemas of the requests and replies that controllers exchange for a join, a removal or a restore. */
 import * as z from 'zod';
 import { positionSchema } from '../../../messaging/position.js';
 import { versionRangeSchema } from '../../../messaging/protocol.js';
@@ -18,10 +18,10 @@ export const probeSchema = z.object({
   protocol: versionRangeSchema,
   addresses: z.array(z.string()),
   diskFreeBytes: z.number(),
-  /** Median of a few small writes with a sync, measured there. */
+  /** Median duration of a few small synced writes on the probed controller. */
   syncLatencyMs: z.number(),
   maxPayloadBytes: z.number(),
-  /** Subjects that it tried to use just now and was not allowed to. */
+  /** Subjects that the probed controller just tried to use, and has no permission for. */
   deniedSubjects: z.array(z.string()),
 });
 export type Probe = z.infer<typeof probeSchema>;
@@ -38,7 +38,7 @@ export type MembershipAnswer = z.infer<typeof membershipSchema>;
 export const restoreAskSchema = z.object({
   sha256: sha256Schema,
   sizeBytes: z.int().min(1),
-  /** The member that has the file; null: only report what is here. */
+  /** The member to fetch the file from. If null, the receiver only reports the state of its file. */
   fetchFrom: z.string().nullable(),
 });
 export type RestoreAsk = z.infer<typeof restoreAskSchema>;
@@ -58,12 +58,12 @@ export const restoreDiscardSchema = z.object({ sha256: sha256Schema });
 
 export const prepareSchema = z.object({
   clusterId: z.string().min(1).max(64),
-  /** The generation in which the receiver takes its id; absent for 0. */
+  /** The generation in which the receiver uses its id; absent for 0. */
   generation: z.int().min(1).optional(),
 });
 export type Invitation = z.infer<typeof prepareSchema>;
 
-/** Invites a blank controller to take this id, as a new member or as one that lost its data. */
+/** Builds the invitation for a blank controller to use this id, either as a new member or as one that lost its data. */
 export function invitationOf({ clusterId, configuration }: ModelMeta, node: string): Invitation {
   const generation = generationToJoin(configuration, node);
   return generation === 0 ? { clusterId } : { clusterId, generation };
