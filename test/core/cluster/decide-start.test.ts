@@ -1,4 +1,7 @@
-/** Tests the start-up table with every combination of directory state and request, and each named row on real directories. */
+/**
+ * Tests the start-up table with every combination of directory state and start settings, and each named rule on real
+ * directories.
+ */
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,7 +37,8 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
       check(isErrorCode(outcome.code));
       continue;
     }
-    // A directory that is locked, newer, damaged or another controller's is never served.
+    // A controller never starts on a directory that is locked, has a newer schema, is damaged, or belongs to another
+    // controller.
     check(situation.lock === 'free' && situation.schema !== 'newer' && situation.damage === 'none');
     check(situation.owner === 'us' || situation.owner === 'nobody');
     check(situation.asked !== 'several');
@@ -45,13 +49,13 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
       case 'bootstrap':
       case 'begin-standalone':
       case 'restore':
-        // A history is initialised only on request, and only in a directory that has none.
+        // A directory is initialised only on request, and only if it has no log and no model.
         check(situation.model === 'none' && (situation.raft === 'none' || situation.raft === 'contacted'));
         check(situation.asked === (outcome === 'start-blank' ? 'nothing' : outcome.replace('begin-', '')));
         check(outcome === 'start-blank' || situation.raft === 'none');
         break;
       case 'start-member':
-        // A member serves only with the log and the model that belong together.
+        // A member starts only with a log and a model that belong together.
         check(situation.owner === 'us');
         check(
           situation.raft === 'joining'
@@ -62,8 +66,8 @@ test('every combination has exactly one outcome, and none breaks a promise', (t)
         check(situation.asked !== 'recover');
         break;
       case 'start-standalone':
-        // A controller starts standalone only if it is meant to, only with its own model, and never when a recovery is
-        // requested.
+        // A controller starts standalone only on a standalone directory with its own model, and never when a recovery
+        // is requested.
         check(situation.owner === 'us' && situation.raft === 'standalone' && situation.model === 'legacy');
         check(situation.asked !== 'recover' && situation.fit !== 'other-cluster');
         break;
@@ -331,7 +335,7 @@ test('an install that a crash interrupted after its commit is a member, with the
   await transfer(leader, await leader.createSnapshot(), follower);
   leader.close();
   follower.close();
-  // Perform the commit, but none of the later steps.
+  // Commit the snapshot install, but skip the later steps, as a crash would.
   const { SqliteRaftStore } = await import('../../../node/storage/log/raft-store.js');
   const raft = new SqliteRaftStore(join(directory, 'raft.db'));
   raft.commitInstall({

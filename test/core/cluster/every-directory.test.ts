@@ -1,10 +1,12 @@
-/** Tests the start-up table on real directories, with every possible directory state and every request. */
+/**
+ * Tests the start-up table on real directories, with every possible combination of directory state and start settings.
+ */
 import test from 'ava';
 import { decideStart, ruleFor, type Situation, situationOf } from '../../../node/member/start/decide-start.js';
 import { type DirectoryFacts, inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
 import { directoryFor, everySituation, impossible, wishFor } from './situations.js';
 
-/** The part of a situation that is stored in the directory: everything but the request and the lock. */
+/** The part of a situation that is stored in the directory: everything but the start settings and the lock. */
 function partOf({ lock: _lock, asked: _asked, owner, ...rest }: Situation): string {
   return JSON.stringify({ ...rest, owner: owner === 'nobody' ? owner : 'somebody' });
 }

@@ -1,4 +1,4 @@
-/** A leader whose log cannot be written keeps the unstored entries, and hands leadership over at once. */
+/** A leader whose log cannot be written keeps the unstored entries in memory, and transfers leadership immediately. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { RaftStore } from '../../../node/storage/index.js';

@@ -1,6 +1,6 @@
 /**
- * Writes that wait for disk space are merged into one, which has the last version of each entry and no promise about a replaced
- * entry.
+ * Writes that wait for disk space are merged into one write, which has the latest version of each entry and no
+ * acknowledgement of a replaced entry.
  */
 import test from 'ava';
 import { HeldWrites } from '../../../node/member/disk/held-writes.js';

@@ -1,4 +1,4 @@
-/** Members in one process, over a real nats-server and real files: the layer below the controller. */
+/** Runs members in one process, with a real nats-server and real files, but without the controller around them. */
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
@@ -29,27 +29,27 @@ export interface TestMember {
   readonly applied: AppliedEntry[];
   readonly failures: unknown[];
   readonly transport: NatsTransport;
-  /** Members that support no protocol version that this member understands. */
+  /** The peers whose messages were dropped because they share no protocol version with this member. */
   readonly refused: ReadonlySet<string>;
   stop(): Promise<void>;
 }
 
 const clusterId = 'cluster-under-test';
 const clusterName = 'test';
-/** All members share one event loop. With the default timing, each stall of a busy machine would depose the leader. */
+/** All members share one event loop, so with the default timing any stall of a busy machine would depose the leader. */
 const patientTiming = timingOf(1_500, 50);
 
 export interface StartMemberOptions {
   readonly id: string;
   readonly url: string;
-  /** If set, this member begins a cluster with these voters. */
+  /** If set, this member bootstraps a cluster with these voters. */
   readonly voters?: readonly string[];
   readonly directory?: string;
   readonly timing?: MemberTiming;
   readonly protocol?: VersionRange;
   readonly compaction?: { readonly everyEntries: number; readonly keepEntries: number };
   readonly onLeadership?: (leadership: Leadership) => void;
-  /** Replaces a message before this member receives it. */
+  /** Rewrites each message before this member receives it. */
   readonly hears?: (message: Message) => Message;
 }
 

@@ -1,4 +1,6 @@
-/** Members of two versions in one cluster: real Raft messages between them, with a real nats-server. */
+/**
+ * Tests members with different protocol versions in one cluster, exchanging real Raft messages over a real nats-server.
+ */
 import test from 'ava';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
@@ -8,7 +10,7 @@ const older = { min: 1, max: 1 };
 const both = { min: 1, max: 2 };
 const newer = { min: 2, max: 2 };
 
-/** Writes through the leader, and retries while leadership moves. */
+/** Writes through this member, and retries while leadership changes. */
 async function writes(member: TestMember, name: string): Promise<void> {
   const command = create(name);
   await eventually(async () => (await propose(member, command)).ok, { what: `${name} to be written` });

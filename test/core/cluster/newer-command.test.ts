@@ -1,4 +1,7 @@
-/** A member stops before a committed command of a newer version, and the members that understand it go on. */
+/**
+ * A member stops before it applies a committed command of a newer version, while the members that understand it
+ * continue.
+ */
 import test from 'ava';
 import type { Entity, VersionRange } from '../../../messaging/index.js';
 import { type Command, UnappliableEntry } from '../../../node/model/index.js';
@@ -93,7 +96,8 @@ test.serial(
     await eventually(() => [first, second].every(({ storage }) => storage.raft.firstIndex() > 100), {
       what: 'the logs to be compacted',
     });
-    // A leader would send the entries that it still holds in memory instead of a snapshot.
+    // Restart both members, because a leader that still has the entries in memory would send those instead of a
+    // snapshot.
     await Promise.all([first.stop(), second.stop()]);
     [first, second] = await Promise.all([start('a', both, directories.a), start('b', both, directories.b)]);
     await leaderOf([first, second]);
@@ -116,7 +120,10 @@ test.serial(
   },
 );
 
-/** Retries with the same request id while leadership moves, because the member that stops may have been the leader. */
+/**
+ * Proposes the command until it is committed, and returns the type of its outcome. Retries are needed because the
+ * member that stops may have been the leader. They use the same request id.
+ */
 async function committed(member: TestMember, command: Command): Promise<string> {
   const done = await eventually(
     async () => {

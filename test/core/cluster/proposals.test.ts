@@ -1,4 +1,4 @@
-/** Each proposal gets exactly one outcome, in any order of answers, entries and leaders. */
+/** Each proposal gets exactly one outcome, in any order of replies, applied entries and leader changes. */
 import test from 'ava';
 import { PendingProposals, type ProposalOutcome } from '../../../node/member/callers/proposals.js';
 import { seededRandom } from '../../support/random.js';

@@ -16,7 +16,7 @@ test('a model is not exchanged while the log is full, for storage may not know y
     hardState: { term: 1, vote: '', commit: 1 },
   });
   const entry = { type: 'normal', index: 2, term: 1, data: new Uint8Array(0) } as const;
-  // The commit of entry 2 was not stored: there was no room.
+  // Store entry 2 without its commit index, as if the disk had filled up before that was written.
   storage.raft.persist({ entries: [entry] });
   const file = await storage.createSnapshot('file');
   const bytes = storage.readSnapshotChunk(file, 0, file.sizeBytes);

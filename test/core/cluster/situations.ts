@@ -1,4 +1,7 @@
-/** Real directories for the situations of the start-up table: made row by row, as storage writes them. */
+/**
+ * Builds real directories for the situations of the start-up table, by writing the same database rows that storage
+ * writes.
+ */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
@@ -15,7 +18,7 @@ export function* everySituation(): Generator<Situation> {
   const keys = Object.keys(situationValues) as (keyof Situation)[];
   function* extend(at: number, chosen: Record<string, string>): Generator<Situation> {
     const key = keys[at];
-    // Each key now has a value from its list.
+    // The cast is safe, because every key now has a value from its list.
     if (key === undefined) yield { ...chosen } as Situation;
     else for (const value of situationValues[key]) yield* extend(at + 1, { ...chosen, [key]: value });
   }
@@ -46,7 +49,7 @@ function emptyDirectory(): string {
     openStorage({ directory: template, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 0 }).close();
     for (const file of ['raft.db', 'model.db']) {
       const database = new Database(join(template, file));
-      // A log of eight megabytes in each of hundreds of directories would be too much.
+      // Remove the write-ahead log, because eight megabytes in each of hundreds of directories would be too much.
       database.pragma('wal_checkpoint(TRUNCATE)');
       database.pragma('journal_mode = DELETE');
       database.close();
@@ -59,7 +62,7 @@ function emptyDirectory(): string {
 
 let history: string | undefined;
 
-/** The directory of a member that has served, with entries 2 to 21 all applied. */
+/** Creates the directory of a member that has applied entries 2 to 21. */
 async function memberDirectory(): Promise<string> {
   if (history === undefined) {
     history = temporaryDirectory('history');
@@ -137,7 +140,7 @@ function unsynced(path: string): Database.Database {
   return database;
 }
 
-/** The start request of a situation. */
+/** The start settings for a situation. */
 export function wishFor({ owner, asked }: Situation): StartWish {
   return {
     clusterName: owner === 'other-cluster' ? 'other' : 'c',

@@ -12,7 +12,7 @@ import type { Transport } from '../../../node/member/transport/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 
-/** The methods of a transport that a fetch does not use. */
+/** Stubs for the transport methods that a fetch does not use. */
 const asksOnly: Omit<Transport, 'request'> = {
   send: () => undefined,
   receive: () => undefined,
@@ -73,7 +73,7 @@ const realClock = {
   },
 };
 
-/** The storage of a member of a log that began with `epoch`. */
+/** Creates the storage of a member whose log began in a timeline with this epoch. */
 async function memberOf(nodeId: string, epoch: number) {
   const { storage } = openQuietDisk(nodeId);
   await storage.initialise({

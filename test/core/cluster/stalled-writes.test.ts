@@ -1,4 +1,4 @@
-/** The steps that a leader takes while its entries get no answer, on a clock that the test moves. */
+/** Tests how a leader escalates while its entries are not acknowledged, using a fake clock. */
 import test from 'ava';
 import type { Clock } from '../../../node/member/clock.js';
 import { StalledWrites } from '../../../node/member/stalled-writes.js';
@@ -12,7 +12,7 @@ interface Stall {
   readonly syncTicks?: number;
 }
 
-/** Lets writes of the leader n1 stall for three seconds, and returns when it first took each step. */
+/** Stalls the writes of the leader n1 for three seconds, and returns the time at which it first took each step. */
 function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0 }: Stall): Record<string, number> {
   const steps: Record<string, number> = {};
   let nowMs = 0;

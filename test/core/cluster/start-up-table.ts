@@ -1,4 +1,7 @@
-/** `node dist/test/core/cluster/start-up-table.js` prints each case of a start, in the order in which they are tried. */
+/**
+ * `node dist/test/core/cluster/start-up-table.js` prints the rules of the start-up table, in the order in which they
+ * are tried.
+ */
 import { type StartRule, startRules } from '../../../node/member/start/decide-start.js';
 
 function toRow(rule: StartRule, at: number): string {

@@ -1,4 +1,4 @@
-/** When a member moves its syncs off the main thread. */
+/** Tests when a member moves its syncs off the main thread. */
 import test from 'ava';
 import { SyncWatch } from '../../../node/member/disk/sync-watch.js';
 import { clockAt } from '../../support/context.js';

@@ -1,4 +1,4 @@
-/** When a member wakes up to tick, on a clock that the test moves. */
+/** Tests when a member wakes up to tick, using a fake clock. */
 import test from 'ava';
 import { slottedDelay } from '../../../messaging/time-slots.js';
 import { type Clock, systemClock } from '../../../node/member/clock.js';
@@ -22,7 +22,7 @@ function setting(quietTicks: number) {
     seen.ticks += 1;
   };
   const ticker = new Ticker({ clock, timing: defaultTiming, tick, quietTicks: () => seen.quietTicks });
-  /** `inStepsOfMs`: the process runs only this often. */
+  /** Advances the clock in steps of `inStepsOfMs`. A large step simulates a process that runs only that often. */
   const pass = (durationMs: number, inStepsOfMs = 1): void => {
     for (let passedMs = 0; passedMs < durationMs; passedMs += inStepsOfMs) {
       seen.nowMs += inStepsOfMs;

@@ -1,4 +1,7 @@
-/** The order of steps in a member's turn. The test drives scheduler, clock and network; disks are simulated. */
+/**
+ * Tests the order of the steps in a member's turn. The test drives the scheduler, the clock and the network, and the
+ * disks are simulated.
+ */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import { Compaction, heldBytesMin } from '../../../node/member/disk/compaction.js';
@@ -13,7 +16,7 @@ import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 import { create } from './members.js';
 
 const compaction = { everyEntries: 10, keepEntries: 5 };
-/** Entries that are sent again come from the disk, and each Ready applies one entry. */
+/** With these limits, resent entries are read from the disk, and each Ready applies one entry. */
 const limits = { tailBytesMax: 1, committedBytesMax: 1 };
 
 class Cluster {
@@ -28,9 +31,9 @@ class Cluster {
   readonly slow = new Set<NodeId>();
   /** Members whose background writes fail with an I/O error. */
   readonly broken = new Set<NodeId>();
-  /** Background syncs that have not returned; calling one ends it. */
+  /** Background syncs that have not returned. Calling a function completes its sync. */
   readonly syncs: (() => void)[] = [];
-  /** Chunks of snapshots are answered when this resolves. */
+  /** Requests for snapshot chunks wait until this promise resolves. */
   link: Promise<void> = Promise.resolve();
   readonly #receivers = new Map<NodeId, (message: Message) => void>();
   readonly #servers = new Map<NodeId, SnapshotServer>();

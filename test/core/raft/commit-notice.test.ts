@@ -33,7 +33,7 @@ test('with a delay, the first append after a tick carries it, and otherwise a ti
   cluster.settle();
   t.is(cluster.status('b').commit, first - 1, 'appends within one tick are applied together');
   t.is(appendsWithoutEntries(cluster), 0);
-  // Two appends within one tick: the next entry is expected before a notice would help.
+  // After two appends within one tick, the leader sends no notice, because it expects another append soon.
   cluster.raft('a').tick();
   cluster.settle();
   t.is(appendsWithoutEntries(cluster), 0);

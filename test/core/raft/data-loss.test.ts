@@ -9,10 +9,10 @@ import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';
 
 const hint = { commit: 0, commitTerm: 0 };
-/** A sender's record of `a`, with or without its present incarnation. */
+/** Another member's record of `a`, with this incarnation and term. */
 const remembers = (life: number, term = 0) => [{ id: 'a', life, before: 0, term, index: 0 }];
 
-/** `a` is the leader, and the disk of `b` is rolled back to before the last write. */
+/** Builds a cluster in which `a` is the leader, and the disk of `b` is rolled back to before the last write. */
 function withOlderCopy(): Cluster {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true);
   cluster.elect('a');
@@ -37,7 +37,7 @@ test('an older copy is noticed by what the others remember, filled up without it
   cluster.tick(3);
   t.true(acknowledged());
   t.deepEqual(cluster.values('b'), ['before', 'after']);
-  // With one of the others away, its vote and its acknowledgements are needed.
+  // With `c` down, nothing can be committed unless `b` counts as a full voter again.
   cluster.crash('c');
   t.true(cluster.propose('a', 'more').ok);
   cluster.tick(3);
@@ -96,7 +96,8 @@ test('an entry that was committed with a forgotten acknowledgement, after anothe
   const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
   const copy = b.disk.copy();
   copy.requiredLogEnd = unknownLogEnd;
-  // The disk of the leader hangs. The follower `b` stores the entry, and is rolled back while its answer is in flight.
+  // The leader's disk hangs. The follower `b` stores the entry, and is rolled back while its acknowledgement is in
+  // flight.
   a.diskHangs = true;
   a.raft.propose([bytes('x')], 'x');
   a.take();
@@ -108,7 +109,7 @@ test('an entry that was committed with a forgotten acknowledgement, after anothe
   b.disk = copy;
   cluster.restart('b').tick(40, ['b', 'c']);
   t.deepEqual(b.raft.waitsFor(), ['a'], '`c` has said where its log ends');
-  // Only now does `c` store the entry, and the leader counts both.
+  // Only now does `c` store the entry, and the leader counts both acknowledgements.
   for (const message of appends) if (message.to === 'c') c.raft.step(message);
   c.work();
   for (const message of [...answers, ...network.splice(0)]) if (message.to === 'a') a.raft.step(message);
@@ -129,7 +130,7 @@ test('a member that has started and not applied its configuration yet says what 
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const [a, c] = [cluster.member('a'), cluster.member('c')];
   const copy = a.disk.copy();
-  // `c` hears what `a` has promised, and does not get the entry.
+  // `c` receives the record of the promises of `a`, but not the entry.
   cluster.deliverOnly(({ to, type }) => to !== 'c' || type !== 'append').propose('a', 'x');
   cluster.tick(20);
   t.deepEqual(cluster.values('b'), ['x']);
@@ -138,7 +139,7 @@ test('a member that has started and not applied its configuration yet says what 
   cluster.heal().restart('a');
   a.raft.campaign();
   a.work();
-  // The request arrives before `c` has done anything.
+  // The pre-vote request of `a` arrives before `c` has handled its first Ready.
   c.restart();
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
   cluster.tick(80);
@@ -159,7 +160,8 @@ test('a member that has started and not applied its configuration yet votes for 
   for (let i = 0; i < 10; i++) c.raft.tick();
   c.raft.campaign();
   c.work();
-  // The requests of `c`, which has missed everything, arrive first both times.
+  // `c` has missed the entry. Its pre-vote and its vote request each reach `b` right after a restart, before any other
+  // message.
   for (const _ of ['preVote', 'vote']) {
     b.restart();
     for (const message of cluster.network.splice(0)) if (message.to === 'b') b.raft.step(message);
@@ -262,8 +264,8 @@ test('a member that votes alone starts no recovery after a restart, whatever a l
 });
 
 /**
- * `a` was replaced, and is permanently gone. `b` returns with a disk from before the replacement. The other members may run on
- * up-to-date copies.
+ * Builds a cluster in which `a` was replaced and is permanently gone, and `b` returns with a disk from before the
+ * replacement. With `areCopies`, the other members run on up-to-date copies of their disks.
  */
 function withReplacedMember(others: readonly string[], areCopies: boolean): Cluster {
   const cluster = new Cluster(['a', 'b'], {}, 1, true);

@@ -1,4 +1,7 @@
-/** Elections beyond figure 2: pre-vote, lease, check of the quorum, transfer, priorities (dissertation 3.10, 4.2.3, 6.2, 9.6). */
+/**
+ * Tests the election extensions beyond figure 2: pre-vote, leader lease, CheckQuorum, leadership transfer and
+ * priorities (dissertation, sections 3.10, 4.2.3, 6.2 and 9.6).
+ */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
@@ -116,7 +119,8 @@ test('6.2 check of the quorum: learners do not count', (t) => {
 });
 
 test('a member of a later term that hears only from an old leader makes it step down, and follows again', (t) => {
-  // The member voted in an election that failed. Without an answer from it, the old leader would keep sending to it forever.
+  // `c` enters a later term through an election that fails. Unless it replies with that term, the old leader keeps
+  // sending it messages forever.
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.deliver({ type: 'vote', from: 'b', to: 'c', term: 8, lastIndex: 9, lastTerm: 7, transfer: true, ...hint });
   cluster.settle();

@@ -310,7 +310,7 @@ test('figure 3.2, leader append-only: what a leader has, it keeps, whoever says 
 
 test('figure 3.2, log matching: two logs that have an entry of one index and term are the same up to it', (t) => {
   const cluster = new Cluster(['a', 'b', 'c', 'd', 'e']).elect('a').cut('a', 'b');
-  // The old leader's entries on its side are never committed.
+  // The old leader is in the minority partition, so these entries are never committed.
   cluster.propose('a', 'lost 1', 'lost 2', 'lost 3');
   cluster.tickUntil(() => ['c', 'd', 'e'].some((id) => cluster.status(id).role === 'leader'));
   cluster.propose(['c', 'd', 'e'].find((id) => cluster.status(id).role === 'leader') ?? '', 'kept');

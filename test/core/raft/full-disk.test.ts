@@ -1,4 +1,4 @@
-/** A member with a full disk promises nothing, and continues the work that needs no promise. */
+/** A member with a full disk promises nothing that it cannot store, and continues the work that needs no disk write. */
 import test from 'ava';
 import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';

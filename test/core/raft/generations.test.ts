@@ -1,4 +1,4 @@
-/** An id that is readmitted after a removal: its old directory and its new one are two members. */
+/** When an id is readmitted after a removal, its old and its new directory count as two different members. */
 import test from 'ava';
 import {
   decodeConfChange,

@@ -1,4 +1,4 @@
-/** Changes of membership in a cluster (dissertation, chapter 4, and the correction of 2015). */
+/** Tests membership changes in a cluster (dissertation, chapter 4, and Ongaro's correction of 2015). */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
@@ -291,7 +291,7 @@ test('a member that holds a committed change that it has not applied does not ca
   b.checkpoint(100);
   const { applied } = b.machine;
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
-  // The log of b is durable, but its state machine falls back to its last sync.
+  // The log of `b` is durable, but its state machine rolls back to its last sync.
   cluster.crash('b');
   b.restart();
   cluster.checker.restarted(b);
@@ -305,7 +305,8 @@ test('a member that holds a committed change that it has not applied does not ca
 });
 
 test('a cluster whose only witness of a change is no voter any more goes on', (t) => {
-  // a demotes itself and is the only one to know that this is committed; its log is longer than b's, so b needs to be told.
+  // `a` demotes itself, and is the only member that knows that the change is committed. It rejects the vote request of
+  // `b`, whose log is shorter, so `b` must learn of the commit from that rejection.
   const cluster = new Cluster(['a', 'b']).elect('a');
   const a = cluster.member('a');
   a.raft.proposeConfChange({ changes: [{ type: 'addLearner', id: 'a' }], transition: 'auto' });
@@ -326,8 +327,7 @@ test('a cluster whose only witness of a change is no voter any more goes on', (t
 });
 
 test('a candidate learns what is committed also from a member whose term is behind its own', (t) => {
-  // Found by the simulator: only the removed leader knows of the commit, and its term is behind that of the member that it told
-  // to campaign.
+  // Only the removed leader knows of the commit, and its term is behind that of the member that it told to campaign.
   const lone = new Lone({ log: [1, 2, 2], term: 4 });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: false, commit: 3, commitTerm: 2 });

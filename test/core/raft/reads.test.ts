@@ -133,7 +133,7 @@ test('a lost round is repeated with the next heartbeat', (t) => {
 });
 
 test('a voter that is left alone by a change answers the reads that waited for the others', (t) => {
-  // Found by the simulator: no member is left whose answer could confirm the reads later.
+  // After the removal, no member is left whose reply could confirm the read.
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.deliverOnly((message) => message.type !== 'heartbeatReply');
   cluster.read('a', 'r');

@@ -1,4 +1,7 @@
-/** Replication: pipelining, windows, refusals, snapshots, overload, and disks that work in parallel (chapters 3, 5 and 10). */
+/**
+ * Tests replication: pipelining, inflight windows, rejected appends, snapshots, overload, and parallel disk writes
+ * (dissertation, chapters 3, 5 and 10).
+ */
 import test from 'ava';
 import type { Message, Raft } from '../../../node/raft/index.js';
 import { Cluster } from './harness/cluster.js';
@@ -179,7 +182,9 @@ test('an old refusal changes nothing', (t) => {
   t.deepEqual(lone.raft.status().progress, before);
 });
 
-/** A leader of 51 entries that sends one per append, and whose follower `b` has just acknowledged ten. */
+/**
+ * A leader with 51 entries that sends one entry per append, and whose follower `b` has just acknowledged the first ten.
+ */
 function leaderOfLaggingFollower() {
   const limits = { appendBytesMax: 1, inflightMessagesMax: 16 };
   const lone = new Lone({ limits }).lead();
@@ -216,7 +221,7 @@ test('a report of lost entries takes back acknowledgements that have not advance
 });
 
 test('entries that the next leader replaces before they are written are not acknowledged to the last one', (t) => {
-  // Found by the simulator: both appends arrive within one turn, and only the result of the second one is written to the disk.
+  // Both appends arrive within one turn, so only the result of the second one is written to the disk.
   const lone = new Lone({ log: [1] });
   const append = { type: 'append', to: 'a', prevIndex: 1, prevTerm: 1, commit: 1 } as const;
   const empty = (index: number, term: number) => ({ type: 'empty', index, term }) as const;

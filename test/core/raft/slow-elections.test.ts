@@ -1,4 +1,7 @@
-/** An election in progress gets the extra time that slow disks need, but a dead leader is detected as quickly as before. */
+/**
+ * An election in progress gets the extra time that slow disks need, but a dead leader is still detected after the
+ * normal timeout.
+ */
 import test from 'ava';
 import { Lone } from './harness/lone.js';
 

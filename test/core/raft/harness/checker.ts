@@ -72,12 +72,12 @@ export class Checker {
     }
   }
 
-  /** This member has forgotten its votes; the consequences are checked at each election. */
+  /** Clears the votes of a member that has lost data, so that it may vote again. Election safety is still checked. */
   forgotten(id: NodeId): void {
     for (const key of this.#votes.keys()) if (key.startsWith(`${id} `)) this.#votes.delete(key);
   }
 
-  /** A restart drops the entries that were not durable. */
+  /** Resets the member's mirror to its disk, because a restart drops the entries that were not durable. */
   restarted(member: Member): void {
     this.#mirrors.set(member.id, mirrorOf(member));
     this.#terms.set(member.id, member.disk.hard.term);

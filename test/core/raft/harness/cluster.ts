@@ -1,6 +1,6 @@
 /**
- * A cluster in one place, for tests that read like a conversation: `cluster.elect('a')`, `cluster.cut('a')`,
- * `cluster.propose('b', 'x')`, `cluster.settle()`. Everything is deterministic, and the checker watches all of it.
+ * An in-memory cluster for scripted tests: `cluster.elect('a')`, `cluster.cut('a')`, `cluster.propose('b', 'x')`,
+ * `cluster.settle()`. Everything is deterministic, and the safety checker observes every step.
  */
 import type {
   ConfChange,
@@ -18,17 +18,17 @@ import { bytes, valuesOf } from './machine.js';
 import { Member } from './member.js';
 import { Random } from './random.js';
 
-/** Short timeouts keep tests readable: a heartbeat each tick, an election after 10 to 19. */
+/** Short timeouts keep tests readable: a heartbeat every tick, and an election after 10 to 19 ticks. */
 const testLimits: Partial<RaftLimits> = { heartbeatTicks: 1, electionTimeoutTicks: 10 };
-/** Limit on rounds of delivery. A conversation that exceeds it is assumed never to end. */
+/** Maximum number of delivery rounds in `settle`. A cluster that exceeds it is assumed never to settle. */
 const roundsMax = 10_000;
 
 export class Cluster {
   readonly checker = new Checker();
   readonly members = new Map<NodeId, Member>();
-  /** Sent and not delivered. */
+  /** Messages that were sent and are not delivered yet. */
   readonly network: Message[] = [];
-  /** Everything that was ever sent, for tests that look at the conversation. */
+  /** All messages that were ever sent, for tests that inspect them. */
   readonly sent: Message[] = [];
   readonly #random: Random;
   readonly #limits: Partial<RaftLimits>;

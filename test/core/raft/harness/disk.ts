@@ -1,4 +1,4 @@
-/** A member's log and hard state as they are on disk: only what `store` was given survives a crash. */
+/** A simulated disk with a member's log and hard state. Only data that was passed to `store` survives a crash. */
 import type {
   Entry,
   HardState,
@@ -51,7 +51,7 @@ export class Disk implements LogStore {
     return found;
   }
 
-  /** One transaction. */
+  /** Stores the contents of a Ready atomically. */
   store({ snapshot, entries, hardState, ...past }: StoredPart): void {
     if (past.requiredLogEnd !== undefined) this.requiredLogEnd = past.requiredLogEnd ?? undefined;
     this.pasts = past.pasts ?? this.pasts;
@@ -87,12 +87,15 @@ export class Disk implements LogStore {
     return copy;
   }
 
-  /** A new disk for the same member. */
+  /** Returns an empty disk for the same member. */
   emptied(): Disk {
     return new Disk(this.#clock);
   }
 
-  /** Drops damaged entries from here on, and notes them as a required log end. */
+  /**
+   * Simulates damage: drops the entries from `index` onward, and records the former end of the log as the required log
+   * end.
+   */
   lose(index: Index): void {
     this.requiredLogEnd = { index: Math.max(this.lastIndex(), this.requiredLogEnd?.index ?? 0), term: this.hard.term };
     this.#entries.length = index - this.#baseIndex - 1;

@@ -63,7 +63,7 @@ export class Lone {
   /** Steps the message, persists the Ready, and returns the messages sent in response. */
   hear(message: DistributiveOmit<Message, 'to' | 'from'> & { readonly from?: NodeId }): readonly Message[] {
     const before = this.sent.length;
-    // Only the envelope is completed; the rest of the message is unchanged.
+    // Fill in `from` and `to`, and leave the rest of the message unchanged.
     this.raft.step({ from: 'b', ...message, to: 'a' } as Message);
     this.member.work();
     return this.sent.slice(before);

@@ -1,4 +1,4 @@
-/** The simplest state machine: it remembers what was applied. Each state is a value, so a snapshot of it costs nothing. */
+/** A minimal state machine that records the applied values. Its states are immutable, so a snapshot needs no copy. */
 import {
   applyConfChange,
   type Configuration,

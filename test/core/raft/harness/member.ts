@@ -1,6 +1,6 @@
 /**
- * One member as a driver would run it: the core, a disk, a state machine, and between them the Readies that are being
- * written. Nothing happens by itself; the test decides when a Ready is taken and when it is durable.
+ * One member with a test driver: the core, a disk, a state machine, and the Readies that are being written. Nothing
+ * happens automatically. The test decides when a Ready is taken and when it becomes durable.
  */
 import {
   bootstrapLog,
@@ -28,14 +28,14 @@ export interface Surroundings {
 
 export interface MemberOptions {
   readonly id: NodeId;
-  /** For the first members only: their initial voters. */
+  /** The initial voters. Set only on the founding members. */
   readonly founders?: readonly NodeId[];
   /** The disk at the start; empty by default. */
   readonly disk?: Disk;
   readonly machine?: Machine;
   readonly random: () => number;
   readonly limits: Partial<RaftLimits>;
-  /** Each start is an incarnation that the others remember: see `node/raft/data-loss.ts`. */
+  /** Whether each start gets an incarnation number that the other members record; see `node/raft/data-loss.ts`. */
   readonly hasIncarnations?: boolean;
   readonly surroundings: Surroundings;
 }
@@ -83,7 +83,7 @@ export class Member {
     return true;
   }
 
-  /** Makes the oldest Ready durable, sends its promises, and applies its committed entries. */
+  /** Makes the oldest Ready durable, sends its `messagesAfterPersist`, and applies its committed entries. */
   persist(): boolean {
     const ready = this.diskHangs ? undefined : this.pending.shift();
     if (!ready) return false;
@@ -108,7 +108,7 @@ export class Member {
     return worked;
   }
 
-  /** A whole snapshot of another's state has arrived. */
+  /** Offers the core a complete snapshot of another member's state machine. */
   receiveSnapshot(machine: Machine): void {
     this.staged = machine;
     const { applied: index, term, configuration } = machine;
@@ -122,7 +122,7 @@ export class Member {
     this.disk.compact(this.machine.applied - tail);
   }
 
-  /** Everything that is not durable is gone. */
+  /** Stops the member, and discards everything that is not durable. */
   crash(): void {
     this.up = false;
     this.pending.length = 0;

@@ -1,6 +1,6 @@
 /**
- * Rolls disks back or empties them, as long as a majority of the voters keeps its data. A member counts as lost until its disk
- * shows that it has reached its required log end.
+ * Injects data loss by rolling back or wiping disks, as long as a majority of the voters keeps its data. A member
+ * counts as *lost* until its disk shows that it has reached its required log end.
  */
 
 import { isLater, lastPromising } from '../../../../node/raft/data-loss.js';
@@ -84,9 +84,12 @@ export class Pasts {
     return settled;
   }
 
-  /** A rollback of a whole device can be detected only if the other members have recorded more than the device holds. */
+  /**
+   * Whether all other members have recorded a promise or an incarnation that this disk image lacks. Only then can a
+   * rollback of the whole device be detected.
+   */
   #allKnowBetter(id: NodeId, image: Disk): boolean {
-    // A required log end that the disk already records tells the member nothing new.
+    // The image already accounts for promises up to its own required log end, so those would not reveal the rollback.
     const owed =
       image.requiredLogEnd === undefined || image.requiredLogEnd === unknownLogEnd ? 0 : image.requiredLogEnd.index;
     const end = { term: image.hard.term, index: Math.max(image.lastIndex(), owed) };

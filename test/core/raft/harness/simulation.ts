@@ -1,7 +1,7 @@
 /**
- * One seed is one world: members, a network that loses, repeats and reorders, crashes that forget what was not durable,
- * partitions, changes of membership, transfers, snapshots and reads, in a random order, with the checker watching every
- * step. At the end the faults stop, and the cluster has to come to an agreement.
+ * A randomized simulation that is determined by one seed. It mixes message loss, duplication and reordering, crashes
+ * that lose unsynced data, partitions, membership changes, leadership transfers, snapshots and reads. The safety
+ * checker observes every step. At the end the faults stop, and the cluster must converge.
  */
 import {
   type ConfChange,
@@ -27,7 +27,7 @@ export interface SimulationOptions {
 /** Counts each kind of event, because a simulation in which nothing happens proves nothing. */
 export type Coverage = Map<string, number>;
 
-/** Small, so that every bound is reached. */
+/** The limits are small, so that every one of them is reached. */
 const limits: Partial<RaftLimits> = {
   heartbeatTicks: 2,
   electionTimeoutTicks: 8,
@@ -73,9 +73,12 @@ export class Simulation {
   readonly #trouble: number;
   /** How often leaders are deposed. The subtlest rules (figure 3.7) matter only when leaders change often. */
   readonly #unrest: number;
-  /** In half of the worlds nobody joins or leaves, so that old members live long enough to have a history. */
+  /** In half of the runs the membership is fixed, so that members live long enough to build up a history. */
   readonly #changesMembers: boolean;
-  /** Whether log entries get damaged. Not with two voters, where a member that lost entries would prevent any election. */
+  /**
+   * Whether log entries get damaged. Never true with two voters, where a member that lost entries would prevent any
+   * election.
+   */
   readonly #rots: boolean;
   readonly #pasts: Pasts | undefined;
   #sequence = 0;
@@ -150,8 +153,8 @@ export class Simulation {
   }
 
   /**
-   * The member votes for a new leader and forgets that vote. It then hears only the old leader, which does not know of the new
-   * one.
+   * The member votes for a new leader and then forgets that vote. Afterwards it hears only from the old leader, which
+   * does not know of the new one.
    */
   #forgetVote(pasts: Pasts, member: Member): void {
     const leader = this.#leader();
@@ -334,7 +337,9 @@ export class Simulation {
     this.#count('message lost', this.#network.splice(this.#random.below(this.#network.length), count).length);
   }
 
-  /** Delivers a random message instead of the oldest, so that messages are reordered. */
+  /**
+   * Delivers some messages. Sometimes it picks a random message instead of the oldest, so that messages are reordered.
+   */
   #deliver(): void {
     const count = 1 + this.#random.below(3 * this.#pace);
     for (let i = 0; i < count && this.#network.length > 0; i++) {
@@ -450,7 +455,7 @@ export class Simulation {
 
   #crash(member: Member): void {
     this.#count(member.raft.role === 'leader' ? 'leader crashed' : 'member crashed');
-    // The member's waiting reads end with it.
+    // The member's pending reads are lost in the crash.
     member.crash();
     this.#fetches = this.#fetches.filter(({ to }) => to !== member.id);
   }
