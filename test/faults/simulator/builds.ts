@@ -1,6 +1,7 @@
 /**
- * Members of an older build beside those of this one, as in a rolling upgrade. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of the
- * older build. Each start of a controller then draws its build, so that members are upgraded and taken back at any moment.
+ * Runs members of an older build together with members of this build, as in a rolling upgrade. `QUORATE_TEST_OLD_BUILD`
+ * names the `dist` folder of the older build. Each start of a controller then picks a build at random, so members are
+ * upgraded and downgraded at any moment.
  */
 import { existsSync } from 'node:fs';
 import { registerHooks } from 'node:module';
@@ -37,7 +38,7 @@ export const olderBuild: Build | undefined = folder === undefined ? undefined : 
 async function load(dist: string): Promise<Build> {
   const urlOf = (file: string): string => pathToFileURL(path.join(path.resolve(dist), file)).href;
   const errors = urlOf('messaging/errors.js');
-  // Both builds share one class of errors, because the simulated disk and the older member meet in one process.
+  // Both builds must use the same error class, because the older member handles errors that the simulated disk throws.
   registerHooks({
     resolve(specifier, context, nextResolve) {
       const resolved = nextResolve(specifier, context);
@@ -56,7 +57,10 @@ async function load(dist: string): Promise<Build> {
   return Object.assign({}, ...parts, { name: 'older' });
 }
 
-/** A message as it arrives: in the older build's form where one end is of that build. `incarnation`: of the process that sends it. */
+/**
+ * Returns the message as the receiver gets it. If either end runs the older build, the message goes through the
+ * sender's encoder and the receiver's decoder. `incarnation` is that of the sending process.
+ */
 export function carried(message: Message, sender: Build, receiver: Build, incarnation: number): Message {
   if (sender === receiver && sender === thisBuild) return message;
   const bytes = sender.encodeRaftMessage({
@@ -72,7 +76,7 @@ export function carried(message: Message, sender: Build, receiver: Build, incarn
   return { ...decoded.message, ...(receiver === thisBuild ? { incarnation } : {}) } as Message;
 }
 
-/** Release 0.2.0 uses the stored name of the required log end, `debt`, in the interface of the store too. */
+/** Adds the names that release 0.2.0 expects of the store. That release calls the required log end `debt`. */
 export function addOlderNames(store: RaftStore): void {
   if ('debt' in store) return;
   const persist = store.persist.bind(store);
@@ -83,7 +87,7 @@ export function addOlderNames(store: RaftStore): void {
   });
 }
 
-/** Faults that only this build survives: the older one is told in its documentation to avoid them. */
+/** Faults that only this build survives. The documentation of the older build tells operators to avoid them. */
 const survivedByThisBuild: ReadonlySet<string> = new Set([
   'set back',
   'empty disk',

@@ -1,7 +1,7 @@
 /**
- * Checks the invariants at every step from outside: on the members' disks, their messages, and their applied entries. It
- * uses none of the core's code, and counts majorities itself. Each log has its own checker, because a recovery begins a new
- * log while the remains of the old one must stay consistent.
+ * Checks Raft's invariants at every step, by observing the members' disks, messages and applied entries. The checker
+ * uses none of the core's code, and counts majorities itself. Each log has its own checker, because a recovery begins a
+ * new log while the remaining members of the old log must stay consistent.
  */
 import type { Timeline } from '../../../messaging/position.js';
 import type { AppliedEntry } from '../../../node/member/member.js';
@@ -50,15 +50,17 @@ export interface Remembered {
   role: Role;
   term: Term;
   commit: Index;
-  /** The configurations applied before and during the present event, newest last. Empty only on a blank member. */
+  /** The configurations applied before and during the current event, newest last. Empty only on a blank member. */
   configurations: Configuration[];
-  /** The disk was compared with the committed entries up to here. */
+  /** The index up to which the disk has been compared with the committed entries. */
   verified: Index;
   /** The last entry that the member reported as applied in this incarnation. */
   told: Index;
-  /** Pre-votes that were delivered to it in this incarnation, by the term they are for. */
+  /** The pre-votes granted to the member in this incarnation, by the term that they are for. */
   readonly preVotes: Map<Term, Set<NodeId>>;
-  /** The term of the last leader that told it to campaign. It may do so later, once it can. */
+  /**
+   * The term of the last leader that sent the member `timeoutNow`. The member may campaign later, once it is able to.
+   */
   toldToCampaignIn: Term | undefined;
   ticks: number;
   leader: NodeId | undefined;
@@ -66,21 +68,21 @@ export interface Remembered {
   leaderSince: number;
   /** The last tick at which this leader would have passed the check for a quorum. */
   quorumAt: number;
-  /** Since which tick it has been handing leadership over. */
+  /** The tick at which the current leadership transfer began. */
   transferSince: number | undefined;
   readonly heardAt: Map<NodeId, number>;
-  /** The newest incarnation of each that it has heard, or heard of: an earlier one is not listened to. */
+  /** The newest known incarnation of each other member. The member ignores messages from earlier incarnations. */
   readonly incarnations: Map<NodeId, number>;
 }
 
 interface Committed {
   readonly term: Term;
-  /** In which term it was first seen to be committed. */
+  /** The term in which the entry was first seen to be committed. */
   readonly inTerm: Term;
   outcome: string | undefined;
 }
 
-/** A term and an index in one number. */
+/** Combines a term and an index into one map key: `term * termStep + index`. */
 const termStep = 1 << 20;
 
 export interface CheckerSurroundings {
@@ -89,7 +91,9 @@ export interface CheckerSurroundings {
   violate(check: string, text: string): void;
   elected(): void;
   restored(timelineId: string): void;
-  /** For the first time, by this model; `term` is that of the entry. */
+  /**
+   * Called when `model` is the first to apply an entry that writes an operation's record. `term` is the entry's term.
+   */
   operationPut(model: ModelStore, term: Term): void;
 }
 
@@ -97,11 +101,11 @@ export class Checker {
   readonly #surroundings: CheckerSurroundings;
   readonly #coverage: Coverage;
   readonly #electionTimeoutTicks: number;
-  /** By directory, as are the voters in all other records. */
+  /** Keyed by directory (see `directoryOf`). The other maps identify voters in the same way. */
   readonly records = new Map<string, Remembered>();
   readonly leaders = new Map<Term, NodeId>();
   readonly #leadingDirectories = new Map<Term, string>();
-  /** The entry that readmitted the id of each old directory. */
+  /** For each old directory, the index of the entry that readmitted its id. */
   readonly #succeededAt = new Map<string, Index>();
   /** Votes that were ever on disk, by term. */
   readonly #votes = new Map<Term, Map<NodeId, readonly NodeId[]>>();
@@ -113,17 +117,20 @@ export class Checker {
   committedIndex: Index = 0;
   #termMax: Term = 1;
   readonly #configurations: { readonly index: Index; readonly configuration: Configuration }[] = [];
-  /** Where each request took effect, on the present timeline. */
+  /** The index at which each request took effect on the current timeline. */
   readonly requests = new Map<string, Index>();
   /** Requests that took effect on an earlier timeline. A restore forgets them, so they may take effect again. */
   readonly takenBack = new Set<string>();
   readonly furtherEffects: string[] = [];
-  /** Whether requests that were judged changed anything, on this timeline and on those before. */
+  /**
+   * For each request that the model has accepted or refused, whether it changed anything. The first map is for the
+   * current timeline, and the second for earlier timelines.
+   */
   readonly #judgedNow = new Map<string, boolean>();
   readonly #judgedEarlier = new Map<string, boolean>();
   #epoch: number;
 
-  /** `epoch`: of the timeline that the log begins with. */
+  /** `epoch` is the epoch of the timeline on which the log begins. */
   constructor(surroundings: CheckerSurroundings, epoch: number) {
     this.#surroundings = surroundings;
     this.#coverage = surroundings.coverage;
@@ -143,13 +150,13 @@ export class Checker {
     this.#configurations.push({ index, configuration });
   }
 
-  /** Records a request that was judged before this log began; a retry must get the same answer. */
+  /** Records a request that was accepted or refused before this log began. A retry must get the same answer. */
   inherit(requestId: string, index: Index, changed: boolean): void {
     if (changed) this.requests.set(requestId, index);
     this.#judgedNow.set(requestId, changed);
   }
 
-  /** The term and index of an entry that is committed. */
+  /** Returns the term of the committed entry at `index`. */
   committedTermAt(index: Index): Term | undefined {
     return this.#committed[index]?.term;
   }
@@ -187,7 +194,7 @@ export class Checker {
     });
   }
 
-  /** Another transfer was requested, perhaps just when the last one was given up. */
+  /** Restarts the time limit for a leadership transfer. A new transfer may begin just as the last one is aborted. */
   transferAsked(id: NodeId): void {
     const record = this.records.get(id);
     if (record !== undefined) record.transferSince = undefined;
@@ -232,12 +239,12 @@ export class Checker {
       );
   }
 
-  /** Pre-vote: nobody raises the term without a quorum that would have it so. */
+  /** Checks a new candidacy. With pre-vote, a member may raise its term only after a quorum has granted pre-votes. */
   #campaigns(record: Remembered, term: Term): void {
     const { disk } = record;
     const applied = disk.model.meta()?.position.index ?? 0;
     for (let index = applied + 1; index <= record.commit; index += 1) {
-      // The candidate would count by a configuration that others have left.
+      // The candidate would count its votes against an outdated configuration.
       if (disk.entryAt(index)?.type === 'configuration')
         this.violate(
           'campaign by an outdated configuration',
@@ -296,7 +303,8 @@ export class Checker {
       }
       this.committedIndex = commit;
       this.#checkHeldByQuorum(record, commit);
-      // Section 3.6.2; figure 3.7 shows what may happen otherwise.
+      // A leader commits only entries of its own term by counting replicas (dissertation, section 3.6.2 and figure
+      // 3.7).
       if (this.#committed[commit]?.term !== term)
         this.violate(
           'commit by counting',
@@ -316,7 +324,7 @@ export class Checker {
     const term = this.#committed[index]?.term;
     const holds = (voter: NodeId): boolean => {
       const disk = this.records.get(voter)?.disk;
-      // The member lost this entry and owes it: see storage.md.
+      // The member has lost this entry, but its required log end covers it, so it still counts: see docs/storage.md.
       const isOwed = disk !== undefined && disk.lastIndex < index && (disk.requiredLogEnd?.index ?? 0) >= index;
       return (
         isOwed ||
@@ -331,7 +339,7 @@ export class Checker {
       );
   }
 
-  /** By a configuration that the member had in this event. */
+  /** Whether the voters that satisfy `has` are a quorum of any configuration that the member had during this event. */
   #isQuorum(record: Remembered, has: (voter: NodeId) => boolean): boolean {
     return record.configurations.some((each) => isQuorumOf(each, has));
   }
@@ -352,7 +360,7 @@ export class Checker {
       }
     }
     if (record === undefined) return;
-    // Up to its own commit index, a log is what everybody's is.
+    // Up to the member's commit index, its log must match the committed entries.
     const until = Math.min(commit, this.committedIndex, disk.lastIndex);
     for (let index = Math.max(record.verified, disk.point.index) + 1; index <= until; index += 1) {
       const committed = this.#committed[index];
@@ -365,7 +373,7 @@ export class Checker {
     }
   }
 
-  /** No leader replicates to an old directory once its id is readmitted, although the messages for that id reach it. */
+  /** Once an id is readmitted, its old directory must store no more entries, although messages for the id reach it. */
   #checkNotSucceeded(directory: string, entries: readonly Entry[]): void {
     const readmission = this.#succeededAt.get(directory) ?? Number.POSITIVE_INFINITY;
     const stored = entries.find(({ index, term }) => index >= readmission && this.#committed[index]?.term === term);
@@ -376,7 +384,7 @@ export class Checker {
       );
   }
 
-  /** A directory that joined under a removed id must never take the removal of its predecessor for its own. */
+  /** Checks that a directory that joined under a removed id does not mistake its predecessor's removal for its own. */
   believesRemoved(id: NodeId, generation: number): void {
     const configuration = this.lastConfiguration;
     if (
@@ -388,7 +396,7 @@ export class Checker {
       this.violate('old directory', `${directoryOf(id, generation)} believes that it was removed, and it was not`);
   }
 
-  /** A change of membership that is committed, but whose outcome no member has reported yet. */
+  /** Returns a committed membership change whose outcome no member has reported yet. */
   #unreportedChange(): Entry | undefined {
     const known = this.#configurations.at(-1)?.index ?? 0;
     const isChange = ({ index, term, type }: Entry) =>
@@ -396,7 +404,10 @@ export class Checker {
     return [...this.#written.values()].find(({ entry }) => isChange(entry))?.entry;
   }
 
-  /** A model may store a change of membership, and its member die before it reports that. Others may learn of it by a snapshot. */
+  /**
+   * Records a membership change that a member stored in its model, but did not report before it crashed. Other members
+   * may learn of that change through a snapshot.
+   */
   #changedBeforeItDied(disk: SimulatedDisk): void {
     const [meta, change, before] = [disk.model.meta(), this.#unreportedChange(), this.lastConfiguration];
     if (meta === undefined || change === undefined || before === undefined || meta.position.index < change.index)
@@ -404,7 +415,10 @@ export class Checker {
     this.#checkChange(change.index, before, meta.configuration);
   }
 
-  /** If two logs have an entry of one index and term, they are the same up to there: by induction over the one before it. */
+  /**
+   * Log matching: two logs that have an entry with the same index and term are identical up to that entry. By
+   * induction, it is enough to compare the entry itself and the term of the previous entry.
+   */
   #checkMatching(id: NodeId, entry: Entry, previousTerm: Term): void {
     const key = entry.term * termStep + entry.index;
     const known = this.#written.get(key);
@@ -492,14 +506,20 @@ export class Checker {
     }
   }
 
-  /** The vote must be on disk, or else a later term, which rules out another vote in this one. */
+  /**
+   * Checks that a vote is on disk before it is sent. A later term on disk also suffices, because it rules out another
+   * vote in this term.
+   */
   #checkVote({ directory: id, disk }: Remembered, term: Term, vote: NodeId): void {
     if (disk.hardState.term > term) this.#noteVote(term, id, vote, disk);
     else if (this.#votes.get(term)?.get(id)?.includes(vote) !== true)
       this.violate('vote before it is durable', `${id} votes for ${vote} in term ${term}, and that is not on its disk`);
   }
 
-  /** A disk that went back has forgotten votes: another one in the same term must then do no harm, which other checks see. */
+  /**
+   * Records a vote, and checks that the member votes only once per term. A disk that was rolled back has forgotten
+   * votes and may vote again; other checks verify that this does no harm.
+   */
   #noteVote(term: Term, id: NodeId, vote: NodeId, { forgottenTerm }: SimulatedDisk): void {
     let votes = this.#votes.get(term);
     if (votes === undefined) {
@@ -513,7 +533,10 @@ export class Checker {
     votes.set(id, [...before, vote]);
   }
 
-  /** Section 3.10: the target has the leader's log, but for the end of a joint configuration, which waits for nobody. */
+  /**
+   * Checks that the target of a leadership transfer has the leader's whole log (dissertation, section 3.10). Only the
+   * entry that leaves a joint configuration may be missing, because the leader appends it even during a transfer.
+   */
   #checkTransfer({ id, disk }: Remembered, to: NodeId): void {
     count(this.#coverage, 'transfer: told to campaign');
     const target = this.records.get(to)?.disk;
@@ -579,7 +602,7 @@ export class Checker {
     }
   }
 
-  /** Called after `delivered`: notes that the member has just heard its leader. */
+  /** Called after `delivered`. Records the tick if the message came from the member's leader. */
   followed(member: Watched, message: Message): void {
     const { type, from, term, incarnation = 0, generation = 0, toGeneration = 0 } = message;
     if (type !== 'append' && type !== 'heartbeat' && type !== 'snapshot') return;
@@ -590,13 +613,16 @@ export class Checker {
       incarnation < (record.incarnations.get(directoryOf(from, generation)) ?? 0)
     )
       return;
-    // The member may have heard of a later generation, and does not listen to this one then.
+    // A member that knows of a later generation of the sender ignores this one.
     if (record.incarnations.has(directoryOf(from, generation + 1))) return;
-    // Whom the core knows to be removed it does not listen to, also where that snapshot is not on the disk yet.
+    // The core ignores a sender that it knows to be removed, even if the snapshot with the removal is not on disk yet.
     if (!isRemovedBy(member.status().configuration, { id: from, generation })) record.leaderHeardAt = record.ticks;
   }
 
-  /** Stickiness: a member that has just heard of its leader does not let a candidate raise its term. */
+  /**
+   * Whether the member must ignore this vote request, because it leads or has recently heard from its leader (leader
+   * stickiness).
+   */
   isHeldOff(member: Watched, message: Message): boolean {
     const record = this.records.get(member.directory);
     if (record === undefined || message.type !== 'vote' || message.transfer || message.term <= member.term)
@@ -605,7 +631,7 @@ export class Checker {
     return member.leader !== undefined && record.ticks - record.leaderHeardAt < this.#electionTimeoutTicks;
   }
 
-  /** The member's status must match the facts. */
+  /** Checks the member's status against its disk, and that a leadership transfer ends in time. */
   #checkBeliefs(record: Remembered, member: Watched): void {
     const { id, disk } = record;
     const { stable, firstIndex, applied, configuration, transferTarget, timing } = member.status();
@@ -616,14 +642,15 @@ export class Checker {
       );
     const known = disk.model.meta()?.configuration;
     const isInstalling = firstIndex > disk.point.index + 1;
-    // A full disk took back the model's last transaction. The log brings it again, and the core still counts it as applied.
+    // A full disk has rolled back the model's last transaction. The core still counts it as applied, and the member
+    // applies it again from the log.
     const hasFallenBack = (disk.model.meta()?.position.index ?? 0) < applied;
     if (!isInstalling && !hasFallenBack && known !== undefined && !isSameConfiguration(known, configuration))
       this.violate('core and model', `${id}: its core and its model hold different configurations`);
     if (transferTarget === undefined) record.transferSince = undefined;
     else record.transferSince ??= record.ticks;
-    // A pause during a sync looks like a slow disk, for which a transfer gets the time of two syncs more. The first
-    // release reports no timing.
+    // A pause during a sync looks like a slow disk, and a slow disk extends a transfer by the time of two syncs. The
+    // first release reports no timing.
     const transferTicksMax = 2 * this.#electionTimeoutTicks + 2 * (timing?.syncTicks ?? 0) + 8;
     if (record.transferSince !== undefined && record.ticks - record.transferSince > transferTicksMax)
       this.violate(
@@ -642,9 +669,9 @@ export class Checker {
   }
 
   /**
-   * A leader without a quorum steps down (dissertation, section 6.2). It checks once per election timeout, so the check must
-   * have been passable at some tick of the last timeout. The allowed silence is that of the same tick, because it shrinks when
-   * a slow disk recovers.
+   * Checks that a leader without a quorum steps down (dissertation, section 6.2). The leader checks its quorum once per
+   * election timeout, so it must have had a quorum at some tick of the last timeout. Each tick is evaluated with the
+   * silence that was allowed at that tick, because the allowance shrinks when a slow disk recovers.
    */
   #checkQuorum(record: Remembered, member: Watched): void {
     const { ticks, directory, heardAt, leaderSince } = record;
@@ -652,14 +679,14 @@ export class Checker {
     const hasHeardWithin = (silentTicks: number): boolean =>
       leaderSince >= ticks - silentTicks ||
       this.#isQuorum(record, (voter) => voter === directory || (heardAt.get(voter) ?? 0) >= ticks - silentTicks);
-    // With slow syncs, a leader allows for the silence of a checkpoint. The first release reports no timing.
+    // With slow syncs, a leader tolerates as much silence as a checkpoint takes. The first release reports no timing.
     const checkpointTicks = (): number => Math.min(3 * (member.status().timing?.syncTicks ?? 0), 10 * timeoutTicks);
     if (hasHeardWithin(timeoutTicks) || hasHeardWithin(checkpointTicks())) record.quorumAt = ticks;
     else if (ticks - record.quorumAt > timeoutTicks)
       this.violate('check-quorum', `${record.id} still leads, a whole election timeout after it lost its quorum`);
   }
 
-  /** Section 4.2.2: a leader whose removal is committed, and applied by itself, leads no more. */
+  /** Checks that a leader steps down once it has applied its own removal (dissertation, section 4.2.2). */
   #checkDecides({ id, configurations }: Remembered): void {
     const configuration = configurations.at(-1);
     if (configuration === undefined) return;
@@ -674,7 +701,7 @@ export class Checker {
     for (const { outcome } of entries) {
       if (outcome.type !== 'configured' || record === undefined) continue;
       record.configurations.push(outcome.after);
-      // A member that was just added counts as heard.
+      // A leader treats a member that was just added as active.
       record.leaderSince = record.ticks;
     }
     this.observe(member);
@@ -705,7 +732,7 @@ export class Checker {
     }
   }
 
-  /** However often a model has to apply it. */
+  /** Checks that each entry is reported as applied once and in order, even if the model has to apply it again. */
   #checkTold(record: Remembered, index: Index): void {
     if (index !== record.told + 1)
       this.violate('told once, in order', `${record.id} told of entry ${index} after entry ${record.told}`);
@@ -734,13 +761,13 @@ export class Checker {
   #refused(index: Index, code: string, disk: SimulatedDisk | undefined): void {
     const entry = disk?.entryAt(index);
     const command = entry?.type === 'normal' ? decodeCommand(entry.data) : undefined;
-    // While writes are paused nothing is remembered.
+    // The model does not record a request that it refuses because writes are paused.
     if (code !== 'paused' && command !== undefined && 'requestId' in command) this.#judged(command.requestId, false);
   }
 
   /**
-   * A request is judged once per timeline. One that was also judged on an earlier timeline may have an effect that its
-   * client never heard of.
+   * Records the first outcome of a request on this timeline. A request that also had an outcome on an earlier timeline
+   * may now have an effect that was never reported to its client.
    */
   #judged(requestId: string, changed: boolean): void {
     if (this.#judgedNow.has(requestId)) return;
@@ -753,7 +780,9 @@ export class Checker {
     return this.#judgedEarlier.has(requestId);
   }
 
-  /** The model was exchanged, and the process died before it reported that. The entry counts as applied there. */
+  /**
+   * Records a restore if the process replaced its model and crashed before reporting it. The entry counts as applied.
+   */
   #restoredBeforeItDied(disk: SimulatedDisk): void {
     const position = disk.model.meta()?.position;
     if (position === undefined || position.timeline.epoch <= this.#epoch) return;
@@ -775,7 +804,10 @@ export class Checker {
     this.#surroundings.restored(id);
   }
 
-  /** Chapter 4: one voter at a time, or a joint configuration; a removed id comes back only as a learner of its next generation. */
+  /**
+   * Checks a membership change (dissertation, chapter 4). It must change one voter at a time or use a joint
+   * configuration. A removed id may return only as a learner of its next generation.
+   */
   #checkChange(index: Index, before: Configuration, after: Configuration): void {
     const found = this.#configurations.find((each) => each.index === index);
     if (found !== undefined) {
@@ -877,7 +909,7 @@ function noteIncarnations({ incarnations }: Remembered, message: Message): void 
   }
 }
 
-/** The name of one generation of an id. The checks treat each as a member of its own. */
+/** Returns the name of one generation of an id. The checks treat each generation as a separate member. */
 export function directoryOf(id: NodeId, generation = 0): string {
   return generation === 0 ? id : `${id}#${generation}`;
 }

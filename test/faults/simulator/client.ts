@@ -1,4 +1,4 @@
-/** Clients: they write, read and retry, with one request id for each request, and note what they were told. */
+/** Simulated clients. They write, read and retry with one request id per request, and record the answers. */
 import { encodeCommand, type ModelStore } from '../../../node/model/index.js';
 import type { Random } from '../../support/random.js';
 import type { SimulatedController } from './controller.js';
@@ -16,11 +16,11 @@ interface Request {
   readonly key: string;
   readonly input: EntityInput;
   readonly calledAt: number;
-  /** Some controller has heard of it: on which logs. */
+  /** The logs of the controllers that have received the request. */
   readonly arrivedIn: Set<Log>;
   settled: boolean;
   attempts: number;
-  /** Absent: the client gave up, or still waits. */
+  /** Undefined if the client gave up or is still waiting. */
   answer: Answer | undefined;
   returnedAt: number;
   /** How often the request took effect again after a restore. */
@@ -31,13 +31,13 @@ interface Answer {
   readonly output: EntityOutput;
   /** The log of the member that answered. */
   readonly log: Log;
-  /** The request was judged before that log began, and this is the answer from then. */
+  /** Whether the outcome was decided before that log began, so that the member only repeated it. */
   readonly isInherited: boolean;
 }
 
 const attemptTimeoutMs = 150;
 const retryWaitMs = 30;
-/** After this the client gives up, and never learns what became of it. */
+/** After this time the client gives up, and never learns the outcome of the request. */
 const deadlineMs = 700;
 
 export class Client {
@@ -126,7 +126,7 @@ export class Client {
     const { queue } = this.#world;
     queue.schedule(attemptTimeoutMs, again);
     const answer = (answered: Answer | undefined): void => {
-      // The answer has a way to go, and may be lost.
+      // The answer crosses the network, so it is delayed and may be lost.
       if (this.#world.isFaulty && this.#random.chance(0.03)) return;
       queue.schedule(this.#random.next() * 3, () => {
         if (request.settled) return;
@@ -223,7 +223,7 @@ export class Client {
     then();
   }
 
-  /** The request took effect again on a restore's timeline. The history counts that as another request. */
+  /** Records that the request took effect again after a restore. The history counts this as another request. */
   noteFurtherEffect(requestId: string): void {
     const request = this.#requests.get(requestId);
     if (request !== undefined) request.furtherEffects += 1;
@@ -240,9 +240,11 @@ export class Client {
   }
 
   /**
-   * The requests to members of that log, with their answers. A request without an answer from that log may still have taken
-   * effect. Requests judged before the log began are part of its initial state. `only` selects requests, and says for each
-   * whether its answer counts.
+   * Returns the requests to members of `log`, with their answers. A request without an answer from that log may still
+   * have taken effect. Requests that were decided before the log began are left out, because they are part of its
+   * initial state.
+   *
+   * If `only` is given, its keys select the requests, and its values say whether to use each request's answer.
    */
   historyIn(log: Log, only?: ReadonlyMap<string, boolean>): readonly EntityOperation[] {
     const operations: EntityOperation[] = [];

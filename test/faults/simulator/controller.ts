@@ -1,6 +1,6 @@
 /**
- * One controller of the simulated world: a disk, and incarnations of the production `Member` on it, one after the other, each with
- * its own clock, transport and storage. It starts by the production's table, as a real controller does.
+ * A simulated controller: a disk, on which incarnations of the production `Member` run one after another. Each
+ * incarnation has its own clock, transport and storage. Starts are decided by `decideStart`, as in production.
  */
 import { encode } from '@msgpack/msgpack';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -31,7 +31,7 @@ import { Office } from './office.js';
 import { operationServiceOf } from './operations.js';
 import type { World } from './world.js';
 
-/** How a peer is asked for something that is not Raft. */
+/** A request to a peer outside the Raft protocol, such as for a chunk of a snapshot. */
 interface PeerRequest {
   readonly from: SimulatedController;
   readonly verb: string;
@@ -43,7 +43,7 @@ const pace = { describeTimeoutMs: 150, retryWaitMs: 10, noRoomWaitMs: 100 };
 /** A controller does not start on a full disk; its supervisor tries again after this time. */
 const startAgainMs = 40;
 
-/** A process: its storage, and what it does beside Raft. */
+/** A controller process: its storage and its components other than the member. */
 interface Process {
   readonly number: number;
   readonly storage: SimulatedStorage;
@@ -54,7 +54,10 @@ interface Process {
   readonly office: Office | undefined;
 }
 
-/** The member of a process. The member may end before the process, and another one may take its place: recovery begins a new log. */
+/**
+ * The member that runs in a process. When a recovery begins a new log, the member stops and a new one takes its place
+ * in the same process.
+ */
 interface Incarnation {
   readonly number: number;
   readonly member: Member;
@@ -63,13 +66,16 @@ interface Incarnation {
   operations: OperationService | undefined;
 }
 
-/** `refused` is for good: its disk is spoilt. `left behind`: recovery began another log than its own. */
+/**
+ * The state of a controller. `refused` is permanent, because the disk is damaged. `left behind` means that a recovery
+ * has begun a new log without this controller.
+ */
 export type Standing = 'blank' | 'running' | 'recovering' | 'damaged' | 'left behind' | 'down' | 'refused';
 
 export class SimulatedController {
   readonly id: NodeId;
   readonly generation: number;
-  /** Its name for the checker, to which each generation of an id is another member. */
+  /** The controller's name in the checker, which treats each generation of an id as a separate member. */
   readonly directory: string;
   readonly place: number;
   readonly disk = new SimulatedDisk();
@@ -79,15 +85,15 @@ export class SimulatedController {
   knowsRemoved = false;
   incarnation: Incarnation | undefined;
   #process: Process | undefined;
-  /** The build of the present or last process. */
+  /** The build of the current or last process. */
   build = thisBuild;
   /** The controller is lost, or thought to be, so its supervisor does not start it. */
   isGone = false;
   /** The log that a blank controller is to join. */
   #joins: Log | undefined;
-  /** Blank, and there: an operation may make it a member. */
+  /** Whether the controller runs while it is blank, so that an operation can join it. */
   #awaitsJoining = false;
-  /** Counts the processes of this controller, so that the work of one does not reach the next. */
+  /** Numbers the processes of this controller, so that callbacks of an ended process do not run in the next one. */
   #starts = 0;
   #paused = false;
   readonly #deferred: (() => void)[] = [];
@@ -95,7 +101,7 @@ export class SimulatedController {
   #clockBase = { at: 0, value: 0 };
   clockOffsetMs = 0;
   slowDisk: number;
-  /** Until then nothing gets to its disk. */
+  /** The time until which writes to the disk are stalled. */
   stalledUntil = 0;
 
   constructor(world: World, { id, generation }: { id: NodeId; generation: number }, place: number, seed: number) {
@@ -109,7 +115,7 @@ export class SimulatedController {
     this.clockOffsetMs = this.#random.between(-1_000, 1_000);
   }
 
-  /** How fast its clock runs. */
+  /** The speed of the controller's clock, relative to virtual time. */
   get clockRate(): number {
     return this.#clockRate;
   }
@@ -119,7 +125,7 @@ export class SimulatedController {
     this.#clockRate = rate;
   }
 
-  /** Never goes back, however its rate changes. */
+  /** The monotonic clock. It never goes back, even when the clock rate changes. */
   get #monotonicMs(): number {
     const { at, value } = this.#clockBase;
     return value + (this.#world.queue.now - at) * this.#clockRate;
@@ -138,19 +144,19 @@ export class SimulatedController {
     return this.#process?.office;
   }
 
-  /** Which process it is; none has the number of another. */
+  /** The number of the running process, which is unique on this controller. */
   get processNumber(): number | undefined {
     return this.#process?.number;
   }
 
-  /** The one that its disk holds, or that it is to join. */
+  /** The log that is on the controller's disk, or the log that it is about to join. */
   get log(): Log {
     const id = this.disk.model.meta()?.logTimeline.id;
     const { logs, log } = this.#world;
     return (id === undefined ? this.#joins : logs.find(({ timeline }) => timeline.id === id)) ?? log;
   }
 
-  /** The newest that it knows of: as the controller of production says it. */
+  /** The newest log timeline that the controller knows of, determined as in production. */
   get logTimeline(): Timeline | null {
     return this.#process?.storage.raft.removedMark()?.leftBehindBy ?? this.disk.model.meta()?.logTimeline ?? null;
   }
@@ -175,9 +181,9 @@ export class SimulatedController {
     return this.incarnation?.member.core.term ?? 0;
   }
 
-  // ----------------------------------------------------------------------------------------------------------- its incarnations
+  // ------------------------------------------------------------------------------------------------------ incarnations
 
-  /** Told by the workflow which cluster it joins. */
+  /** Gives a blank controller the identity of the cluster, as the join workflow does, and starts it. */
   prepare(log: Log): void {
     this.#joins = log;
     this.disk.identity = this.#identity();
@@ -239,7 +245,7 @@ export class SimulatedController {
     }
   }
 
-  /** A process, which has no member yet. */
+  /** Creates a process, without a member. */
   #begin(): Process {
     this.#starts += 1;
     const number = this.#starts;
@@ -260,7 +266,8 @@ export class SimulatedController {
       fired: (fault) => world.cover(`disk: ${fault}`),
       doubted: (what) => {
         world.cover(`past: ${what}`);
-        // Schedules with mixed builds set no disk back, and a leader of the first release could not end a doubt.
+        // Schedules with mixed builds roll back no disk, so no member may start recovering. A leader of the first
+        // release could not end that state.
         if (olderBuild !== undefined) world.violate('start', `${this.id} has an intact disk, and ${what}`);
       },
     });
@@ -393,7 +400,10 @@ export class SimulatedController {
     member.start();
   }
 
-  /** Stores at once, and reports the sync later. A write that is lost with the power is like one that never began. */
+  /**
+   * Simulates background syncs: stores at once, and reports the sync later. Losing such a write to a power failure
+   * needs no simulation, because it is equivalent to a write that never began.
+   */
   #backgroundOf({ raft }: Storage): BackgroundSync {
     const sync = (): Promise<void> => {
       const delayMs = this.#random.chance(this.slowDisk) ? this.#random.next() * 90 : this.#random.next();
@@ -411,8 +421,8 @@ export class SimulatedController {
   }
 
   /**
-   * Shows the checker the ticks and messages in the order in which the core gets them. A member that sleeps makes up its ticks
-   * only when it wakes, for example just before a message.
+   * Reports ticks and messages to the checker in the order in which the core receives them. The order matters because a
+   * sleeping member delivers its missed ticks only when it wakes, for example just before a message.
    */
   #watchInputs({ core }: Member, watched: Watched): void {
     const [tick, step] = [core.tick.bind(core), core.step.bind(core)];
@@ -422,7 +432,7 @@ export class SimulatedController {
     };
     core.step = (message) => {
       const { checker } = this.log;
-      // A tick that was made up for this message may have changed the role.
+      // A missed tick that was delivered just before this message may have changed the role.
       checker.observe(watched);
       const heldOff = checker.isHeldOff(watched, message);
       const { term } = watched;
@@ -437,7 +447,7 @@ export class SimulatedController {
     };
   }
 
-  /** Tells the checker of the changes that an operation asks of the member. */
+  /** Reports to the checker the membership changes and leadership transfers that an operation requests. */
   #watchChanges(member: Member, watched: Watched): void {
     const { checker } = this.log;
     const propose = member.proposeConfChange.bind(member);
@@ -481,7 +491,7 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
-  /** Calls an emptied controller back under its name, as a leader does. */
+  /** Readmits an emptied controller under its old id, as a leader does when it calls a member back. */
   comeBack(): void {
     this.#joins = this.#world.log;
     this.disk.identity = this.#identity();
@@ -505,7 +515,9 @@ export class SimulatedController {
 
   // --------------------------------------------------------------------------------------------------------------- damage
 
-  /** As storage does when it is opened; false where the process ended over it. */
+  /**
+   * Repairs the log, as the real storage does when it is opened. Returns false if the process ended during the repair.
+   */
   #mendLog(): boolean {
     const process = this.#process;
     if (process === undefined) return false;
@@ -523,7 +535,10 @@ export class SimulatedController {
     }
   }
 
-  /** As the controller of production: it drops what may be dropped and begins again, or goes out of service for good. */
+  /**
+   * Handles damage as in production: drops the damaged entries and restarts the member if that is allowed, and
+   * otherwise goes out of service permanently.
+   */
   #meetDamage(error: QuorateError): void {
     const process = this.#process;
     if (process === undefined) return;
@@ -549,7 +564,7 @@ export class SimulatedController {
 
   // ----------------------------------------------------------------------------------------------------------- a recovery
 
-  /** Stops serving and writing; the process stays. */
+  /** Stops the member, and keeps the process running. */
   endMember(standing: Standing): void {
     this.standing = standing;
     const { incarnation } = this;
@@ -558,13 +573,13 @@ export class SimulatedController {
     incarnation?.member.stop();
   }
 
-  /** A member begins on whatever its storage holds now. */
+  /** Starts a member on the current contents of the storage. */
   beginMember(isAlone: boolean): void {
     this.#live();
     if (isAlone) this.incarnation?.member.campaign();
   }
 
-  /** The controller hears of the log that a recovery began. Its own data stays on its disk. */
+  /** Called when the controller learns that a recovery has begun a new log. Its own data stays on its disk. */
   leaveBehind(by: NodeId, logTimeline: Timeline): void {
     const process = this.#process;
     if (process === undefined || this.isLeftBehind) return;
@@ -575,14 +590,17 @@ export class SimulatedController {
     this.office?.changed();
   }
 
-  /** The process could not go on with a recovery that was committed: the next start does. */
+  /** Ends a process that could not finish a committed recovery. The next start finishes it. */
   fatal(error: unknown): void {
     if (!isDiskTrouble(error)) this.#world.violate('recovery', `${this.id}: ${String(error)}`);
     this.crash('kill');
     this.#world.restartLater(this, this.#random.between(1, 100));
   }
 
-  /** On its directory, while it does not run: as `quorate recover --data-dir` does. Calls `settled` unless the power goes off. */
+  /**
+   * Recovers the directory of a stopped controller, as `quorate recover --data-dir` does. Calls `settled` unless the
+   * power fails.
+   */
   recoverOffline(newId: () => string, settled: (error: unknown) => void): void {
     if (this.isAlive || this.disk.isFull) return settled(new QuorateError('data-dir-locked'));
     const { storage } = this.#begin();
@@ -618,7 +636,7 @@ export class SimulatedController {
       this.crash('kill');
       return this.#world.restartLater(this, this.#random.between(1, 50));
     }
-    // A full disk is no reason to stop, but in the midst of a restore: the next start goes on with it.
+    // A full disk may stop a member only during a restore, which the next start then continues.
     const mayBeFull = this.#world.plan.actions.some((each) => each.type === 'restore');
     const isFull = error instanceof QuorateError && error.code === 'storage-full';
     if (!isDiskTrouble(error) || (isFull && !mayBeFull)) {
@@ -631,7 +649,10 @@ export class SimulatedController {
     this.#world.restartLater(this, this.#random.between(1, 200));
   }
 
-  /** Without a disk that went back, no earlier process of this directory can have had a later incarnation. */
+  /**
+   * Whether a later incarnation of this id can only belong to another generation. Unless a disk was rolled back or
+   * emptied, no earlier process of this directory can have had a later incarnation.
+   */
   #isOnlyOutlivedByOtherGeneration(): boolean {
     const losesPast = this.#world.plan.actions.some(({ type }) => type === 'set back' || type === 'empty disk');
     return !losesPast && this.#world.allWithId(this.id).length > 1;
@@ -656,7 +677,7 @@ export class SimulatedController {
 
   // ----------------------------------------------------------------------------------------------------------- time, turns
 
-  /** Calls if that process still lives; a paused one does it when it goes on. */
+  /** Runs `call` if process `number` is still alive. A paused process runs it when it resumes. */
   inProcess(number: number, call: () => void): void {
     if (this.#process?.number !== number) return;
     if (this.#paused) this.#deferred.push(() => this.inProcess(number, call));
@@ -676,7 +697,7 @@ export class SimulatedController {
     const next = (): void => {
       if (stopped || this.#process?.number !== number) return;
       this.#world.queue.schedule(intervalMs / this.clockRate, next);
-      // Ticks that are missed while the process is paused are not made up for.
+      // Ticks that fall into a pause of the process are dropped.
       if (this.#paused) return;
       this.#world.active = this;
       call();
@@ -694,7 +715,7 @@ export class SimulatedController {
     else this.#world.soon(() => this.inProcess(number, call));
   }
 
-  /** Mostly the disk is done at once; sometimes much happens before. */
+  /** Simulates the latency of the disk. Usually `call` runs at once, but sometimes many other events come first. */
   #afterSend(number: number, call: () => void): void {
     const stalledMs = this.stalledUntil - this.#world.queue.now;
     if (stalledMs > 0) {
@@ -729,7 +750,7 @@ export class SimulatedController {
 
   #receive(message: Message, theirs: Timeline | null): void {
     const process = this.#process;
-    // A controller without a cluster hears nothing of Raft.
+    // A controller without a cluster receives no Raft messages.
     if (process === undefined || this.disk.identity === null) return;
     this.inProcess(process.number, () => {
       const relation = otherLogOf(this.logTimeline, theirs);
@@ -751,7 +772,7 @@ export class SimulatedController {
     incarnation.receive?.(message);
   }
 
-  /** Hands a status over to all others that it reaches. */
+  /** Sends a status to all other reachable controllers. */
   publish(status: NodeStatus): void {
     for (const each of this.#world.controllers) {
       if (each === this || !each.isAlive) continue;
@@ -764,7 +785,7 @@ export class SimulatedController {
     if (process !== undefined) this.inProcess(process.number, () => process.office?.hear(status));
   }
 
-  /** The statuses of the reachable controllers that arrive in time. */
+  /** Collects the statuses of the reachable controllers that answer within `listenMs`. */
   collect(listenMs: number): Promise<readonly NodeStatus[]> {
     const world = this.#world;
     const heard: NodeStatus[] = [];
@@ -811,9 +832,11 @@ export class SimulatedController {
       if (this.#random.chance(0.5)) carry(new QuorateError('no-responders'));
       return;
     }
-    // Requests name no generation. Production ends an old directory that knows of its removal and hears its successor.
+    // Requests carry no generation, so an old directory also receives those for its successor. In production, an old
+    // directory exits once it knows of its removal and hears the successor.
     if (this.knowsRemoved && world.byId.get(this.id) !== this) {
-      // It may stay as a silent follower. As a leader that sends no snapshot, it would hold up its followers for ever.
+      // A follower may keep running without answering. A leader must exit, because it would block its followers forever
+      // by sending no snapshot.
       if (this.member?.core.role !== 'leader') return;
       this.crash('kill');
       this.standing = 'refused';
@@ -878,7 +901,7 @@ export class SimulatedController {
   }
 }
 
-/** Whether the disk caused the error, and not the member. */
+/** Whether the error was caused by the disk rather than by the member. */
 function isDiskTrouble(error: unknown): boolean {
   return (
     error instanceof QuorateError &&

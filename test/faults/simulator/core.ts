@@ -1,6 +1,6 @@
 /**
- * Worlds of the Raft core alone, in which disks go back: ten times as many as whole schedules in the same time, and closer to the
- * order of single messages. The profile `core` runs them.
+ * The profile `core`, which simulates the Raft core alone, with disks that are rolled back. It runs ten times as many
+ * schedules as the full simulation in the same time, and has finer control over the order of messages.
  */
 import { Simulation } from '../../core/raft/harness/simulation.js';
 import type { Coverage } from './coverage.js';

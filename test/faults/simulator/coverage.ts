@@ -1,4 +1,7 @@
-/** How often each fault fired and each state was reached; and what there is to reach, so that a nought is seen. */
+/**
+ * Counts how often each fault fired and each state was reached. Also lists the expected counters, so that the report
+ * shows those that stayed at zero.
+ */
 import { simulatedWorkflows } from './plan.js';
 
 export type Coverage = Record<string, number>;
@@ -21,7 +24,7 @@ interface Section {
 const partitions = ['isolate', 'halves', 'deaf', 'mute', 'bridge', 'one-way', 'minority leader'] as const;
 const writeFaults = ['crash-stored', 'crash-lost', 'error-stored', 'error-lost'] as const;
 
-/** The rare ones need some thousand schedules. */
+/** The sections of the coverage report. Reaching the rare counters takes a few thousand schedules. */
 export const sections: readonly Section[] = [
   {
     title: 'Faults of processes, clocks and links',

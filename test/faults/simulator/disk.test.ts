@@ -1,4 +1,4 @@
-/** The simulated disk, while nothing is wrong with it, promises what the real one promises: the same contract, the same tests. */
+/** Runs the contract tests of the real storage against the simulated disk, and tests the faults that it injects. */
 import test from 'ava';
 import { modelStoreContract } from '../../core/storage/model-store-contract.js';
 import { raftStoreContract } from '../../core/storage/raft-store-contract.js';

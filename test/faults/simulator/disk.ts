@@ -1,9 +1,11 @@
 /**
- * A disk that forgets, tears, fills up, fails and rots, and the storage that a member keeps on it. `SimulatedDisk` outlives
- * a process; `SimulatedStorage` belongs to one incarnation of a member. The promises are those of `node/storage`:
- * - the log, term and vote are on disk when `persist` returns; a commit index alone goes with the next write;
- * - the model is in a write-ahead log that is synced by `makeDurable` only: a loss of power takes its last transactions;
- * - an install exchanges model and log at once, or not at all.
+ * A simulated disk, and the storage that a member keeps on it. The disk can lose unsynced data, tear writes, fill up,
+ * fail and corrupt data. `SimulatedDisk` outlives a process, whereas `SimulatedStorage` belongs to one incarnation of a
+ * member. The guarantees are those of `node/storage`:
+ * - The log, term and vote are on disk when `persist` returns. A change of only the commit index is stored with the
+ *   next write.
+ * - The model is in a write-ahead log that only `makeDurable` syncs, so a power failure loses its last transactions.
+ * - Installing a snapshot replaces the model and the log atomically.
  */
 
 import { QuorateError } from '../../../messaging/errors.js';
@@ -61,10 +63,13 @@ import { prepareAtOnce } from '../../support/hash-at-once.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 import type { Random } from '../../support/random.js';
 
-/** The fault of the next write. `-stored`: it is on disk all the same; `-lost`: it is not (a torn batch is undone). */
+/**
+ * A fault of the next write. With `-stored`, the data reaches the disk anyway. With `-lost`, it does not, because a
+ * torn batch is rolled back.
+ */
 export type WriteFault = 'crash-stored' | 'crash-lost' | 'error-stored' | 'error-lost';
 
-/** Thrown into the member that dies of it, and nowhere else. */
+/** Thrown by the write during which the power fails. Only the process that dies sees it. */
 export class PowerLoss extends Error {
   override readonly name = 'PowerLoss';
 }
@@ -72,21 +77,21 @@ export class PowerLoss extends Error {
 /** The disk's interface to the simulated world. */
 export interface DiskSurroundings {
   readonly random: Random;
-  /** The first release counts its starts by one, and keeps no record of promises. */
+  /** The first release increments its incarnation by one at each start, and keeps no `pasts` record. */
   readonly isOlderBuild?: boolean;
-  /** The time of day, as this controller's clock has it. */
+  /** The controller's wall clock. */
   now(): number;
-  /** Calls later, if this process still lives then. */
+  /** Runs `call` after the delay, if the process is still alive. */
   later(delayMs: number, call: () => void): void;
-  /** Now, before anything else happens, the power goes off. */
+  /** Cuts the power immediately. */
   powerOff(): void;
   /** Called after each write of the log, with the stored data. */
   persisted(entries: readonly Entry[], hardState: HardState): void;
   installed(meta: ModelMeta): void;
-  /** A new log has begun here: `before` is what this disk held of the old one. */
+  /** Called when a recovery has begun a new log on this disk. `before` is the disk's copy of the old log. */
   recovered(meta: ModelMeta, model: ModelStore, before: LogBefore): void;
   fired(fault: string): void;
-  /** The member became recovering, or learned its required log end. */
+  /** Called when the member starts recovering, or learns its required log end. */
   doubted(what: string): void;
 }
 
@@ -95,11 +100,11 @@ export interface LogBefore {
   readonly meta: ModelMeta;
   readonly term: Term;
   readonly lastIndex: Index;
-  /** Undefined beyond the end; where the log was compacted, what is there is committed. */
+  /** The term of an entry; undefined beyond the end of the log. Compacted entries are known to be committed. */
   termAt(index: Index): Term | 'compacted' | undefined;
-  /** The index of a restore whose file was missing. Entries from here on are given up. */
+  /** The index of a restore whose file was missing. The recovery discarded the entries from this index on. */
   readonly stoppedAt: Index | undefined;
-  /** A restore that the log held, and that was carried out on the way: it took back what stood before it. */
+  /** The index of a restore in the log that the recovery carried out. It undid the entries before it. */
   readonly restoredAt: Index | undefined;
 }
 
@@ -166,7 +171,7 @@ export class SnapshotRegistry {
 /** The synced contents of a disk at one moment. */
 export type DiskImage = ReturnType<SimulatedDisk['image']>;
 
-/** The files that have no room. */
+/** Which files cannot be written because the disk is full. */
 export type Fullness = 'nothing' | 'model' | 'everything';
 
 export class SimulatedDisk {
@@ -180,13 +185,13 @@ export class SimulatedDisk {
   incarnation = 0;
   pasts: readonly KnownPast[] = [];
   pastsKeptBy: number | undefined;
-  /** As the process sees it. */
+  /** The model as the process sees it. */
   model = new MemoryModelStore();
   /** The part of the model that is certain to survive a loss of power. */
   durableModel = new MemoryModelStore();
-  /** Transactions since then, in order. */
+  /** The transactions that `durableModel` lacks, in order. */
   redo: Redo[][] = [];
-  /** The number of these transactions that are written but not synced; the process holds the rest. */
+  /** How many transactions in `redo` are written but not synced. The rest exist only in the memory of the process. */
   written = 0;
   staged: StagedBytes | undefined;
   /** A snapshot that is to be restored. */
@@ -194,12 +199,12 @@ export class SimulatedDisk {
   nextWrite: WriteFault | undefined;
   full: Fullness = 'nothing';
   readonly rotten = new Set<Index>();
-  /** raft.db is gone, which starting must find out. */
+  /** Whether raft.db is missing, which the next start must detect. */
   logLost = false;
 
-  /** The files are copies, which the next start notices. */
+  /** Whether the files are copies, which the next start detects. */
   isCopy = false;
-  /** The disk went back, and its member has not learned its required log end yet. */
+  /** Whether the disk was rolled back, and its member has not learned its required log end yet. */
   isSetBack = false;
   /** Votes up to this term may be forgotten. */
   forgottenTerm: Term = 0;
@@ -234,7 +239,7 @@ export class SimulatedDisk {
     };
   }
 
-  /** Becomes what it was, or another was; an empty one where nothing is given. The process must have ended. */
+  /** Replaces the contents with `image`, or empties the disk if none is given. The process must have ended. */
   setBack(image: DiskImage = new SimulatedDisk().image()): void {
     this.forgottenTerm = Math.max(this.forgottenTerm, this.hardState.term);
     const { model, rotten, ...rest } = image;
@@ -254,7 +259,10 @@ export class SimulatedDisk {
     return this.point.index + this.entries.length;
   }
 
-  /** Damaged entries were dropped, and it is not known to hold again what it may have acknowledged: see docs/storage.md. */
+  /**
+   * Whether the log has yet to reach its required end, so that it may lack entries that the member has acknowledged.
+   * See docs/storage.md.
+   */
   get owes(): boolean {
     const { requiredLogEnd, lastIndex, hardState } = this;
     if (requiredLogEnd === null || hardState.commit >= requiredLogEnd.index) return false;
@@ -262,7 +270,7 @@ export class SimulatedDisk {
     return lastTerm < requiredLogEnd.term || (lastTerm === requiredLogEnd.term && lastIndex < requiredLogEnd.index);
   }
 
-  /** Without looking at the checksum. */
+  /** Returns the term of an entry, even if the entry is corrupt. */
   termAt(index: Index): Term | undefined {
     if (index === this.point.index) return this.point.term;
     return this.entries[index - this.point.index - 1]?.term;
@@ -272,7 +280,7 @@ export class SimulatedDisk {
     return index <= this.point.index ? undefined : this.entries[index - this.point.index - 1];
   }
 
-  /** The process is gone, and with it what it had gathered. */
+  /** Drops the transactions that the process had buffered but not written. */
   loseProcess(): void {
     if (this.written === this.redo.length) return;
     this.redo.length = this.written;
@@ -288,7 +296,7 @@ export class SimulatedDisk {
     this.redo = [];
     this.written = 0;
     if (this.staged !== undefined && this.staged.bytes.length > 0 && random.chance(0.5)) {
-      // The tail of a file that was not synced may be missing, or not what was written.
+      // The tail of a file that was not synced may be missing or corrupt.
       this.staged.bytes = this.staged.bytes.slice(0, random.between(0, this.staged.bytes.length));
       if (this.staged.bytes.length > 0 && random.chance(0.3)) this.staged.bytes[0] = (this.staged.bytes[0] ?? 0) ^ 1;
     }
@@ -303,7 +311,7 @@ export class SimulatedDisk {
     this.rotten.clear();
   }
 
-  /** The facts that a start looks at. Rotten entries show only when they are read. */
+  /** The input of `decideStart`. It omits corrupt entries, which are detected only when they are read. */
   facts(): DirectoryFacts {
     const damage = this.damagedMark === null ? [] : [this.damagedMark];
     const schema = { schema: 'current', schemaVersion: 1 } as const;
@@ -334,7 +342,7 @@ export class SimulatedDisk {
 class SimulatedRaftStore implements RaftStore {
   readonly #disk: SimulatedDisk;
   readonly #surroundings: DiskSurroundings;
-  /** The commit index may be later than on disk. */
+  /** The current hard state. Its commit index may be ahead of the one on disk. */
   #hardState: HardState;
   #unwrittenMark: RemovedMark | undefined;
   #pasts: readonly KnownPast[];
@@ -510,12 +518,12 @@ class SimulatedRaftStore implements RaftStore {
     return 0;
   }
 
-  /** The disk was written past this store. */
+  /** Reloads the hard state after the disk was written directly. */
   reread(): void {
     this.#hardState = this.#disk.hardState;
   }
 
-  /** The log begins at the snapshot. */
+  /** Replaces the log with one that begins at the snapshot `point`, and replaces the model in the same write. */
   replaceBy(point: CompactionPoint, request: PersistBatch, exchangeModel: () => void): void {
     const disk = this.#disk;
     const entries = request.entries ?? [];
@@ -542,7 +550,7 @@ class SimulatedRaftStore implements RaftStore {
     });
   }
 
-  /** The model is exchanged, and the log stays as it is. */
+  /** Replaces the model, and leaves the log unchanged. */
   exchangeModel(index: Index, term: Term, exchange: () => void): void {
     invariant(
       this.#disk.termAt(index) === term && index <= this.#hardState.commit,
@@ -596,10 +604,10 @@ class SimulatedRaftStore implements RaftStore {
   }
 }
 
-/** Transactions that are gathered before they are written by themselves. */
+/** The number of buffered transactions at which they are written without an explicit `commit`. */
 const gatheredMax = 6;
 
-/** The live model, which notes what each transaction wrote, so that a loss of power can take it back. */
+/** The live model. It records the writes of each transaction, so that a power failure can roll them back. */
 class SimulatedModelStore implements DurableModelStore {
   readonly #disk: SimulatedDisk;
   readonly #surroundings: DiskSurroundings;
@@ -646,7 +654,7 @@ class SimulatedModelStore implements DurableModelStore {
     }
   }
 
-  /** Without room, what was gathered is taken back. */
+  /** Writes the buffered transactions. If the disk is full, rolls them back and throws. */
   commit(): void {
     const disk = this.#disk;
     if (disk.isFull && disk.redo.length > disk.written) {
@@ -671,7 +679,7 @@ class SimulatedModelStore implements DurableModelStore {
     const synced = redo.length;
     return new Promise((resolve) => {
       this.#surroundings.later(this.#surroundings.random.next() * 5, () => {
-        // An install has put another model in the place of the one that was being synced.
+        // The model that was being synced has been replaced by an installed snapshot.
         if (disk.redo !== redo) return resolve(undefined);
         for (const transaction of redo.splice(0, synced)) for (const write of transaction) write(disk.durableModel);
         disk.written -= synced;
@@ -774,7 +782,7 @@ export class SimulatedStorage implements Storage {
     return chunk;
   }
 
-  /** The last snapshot for followers rots where it lies; false where there is none. */
+  /** Corrupts the stored copy of the latest snapshot for followers. Returns false if there is none. */
   rotSnapshot(): boolean {
     const last = this.#kept.at(-1);
     if (last !== undefined) this.#rottenPaths.add(last.path);
@@ -838,14 +846,17 @@ export class SimulatedStorage implements Storage {
     });
   }
 
-  /** Undefined where it is not there, or not whole. */
+  /** Returns the model in the staged restore file, or undefined if the file is missing or damaged. */
   #imageToRestore(sha256: string): MemoryModelStore | undefined {
     const staged = this.#disk.restore;
     const isWhole = staged?.meta.sha256 === sha256 && checksum(staged.bytes) === sha256;
     return isWhole ? this.#registry.get(sha256)?.image : undefined;
   }
 
-  /** As the storage on files does it: a copy, brought up to the end of the log, takes the place of model and log at once. */
+  /**
+   * Recovers as the real storage does: applies the whole log to a copy of the model, and then replaces the model and
+   * the log atomically.
+   */
   async recover(request: RecoverRequest): Promise<Recovered> {
     const { raft } = this;
     const disk = this.#disk;
@@ -876,7 +887,7 @@ export class SimulatedStorage implements Storage {
         },
         pause: () => this.#sleep(2),
       },
-      // Asked for by nobody whom a record could name.
+      // No operation record is written, because a simulated recovery has no requester to name in it.
       { ...request, record: undefined },
     );
     request.onStep?.('begin');
@@ -1099,7 +1110,7 @@ function copyModel(from: ModelStore): MemoryModelStore {
   return copy;
 }
 
-/** Entities of the file; members and operations of the present model. */
+/** Builds a restored model from the entities of the file, and the members and operations of the current model. */
 function restoredModel(image: ModelStore, present: ModelStore, meta: ModelMeta): MemoryModelStore {
   const restored = copyModel(image);
   for (const bucket of recordBuckets) {
@@ -1142,7 +1153,7 @@ function differencesOf(ours: ModelStore, theirs: ModelStore): readonly KindDiffe
     .filter(({ added, changed, removed }) => added + changed + removed > 0);
 }
 
-/** FNV-1a, as long as what stands in its place. */
+/** An FNV-1a hash, repeated to the length of the SHA-256 that it stands in for. */
 function checksum(bytes: Uint8Array): string {
   let hash = 0x811c9dc5;
   for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x01000193) >>> 0;

@@ -1,7 +1,7 @@
 /**
- * The sequential specification of one entity: a register with compare-and-set on its version. The histories of the simulator
- * and of the chaos tests are judged by it. Entities of different ids are independent as long as they have different names
- * and refer to nothing, which is how those clients use them.
+ * The sequential specification of one entity: a register with compare-and-set on its version. The histories of the
+ * simulator and of the chaos tests are checked against it. Entities with different ids are independent as long as they
+ * have different names and no references, which is true of all entities that those tests write.
  */
 import {
   checkLinearizable,
@@ -13,7 +13,7 @@ import {
 
 export type EntityInput =
   | { readonly type: 'create'; readonly value: number }
-  /** `version` null: whatever it is. */
+  /** A null `version` matches any version. */
   | { readonly type: 'update'; readonly version: number | null; readonly value: number }
   | { readonly type: 'delete'; readonly version: number | null }
   | { readonly type: 'get' };
@@ -24,7 +24,7 @@ export type EntityEvent = EntityInput | { readonly type: 'restore'; readonly sta
 export type EntityOutput =
   /** The entity that was created, updated or read, or its last state before a delete. */
   | { readonly type: 'entity'; readonly version: number; readonly value: number }
-  /** Read: there is none. */
+  /** The result of reading an entity that does not exist. */
   | { readonly type: 'absent' }
   | { readonly type: 'restored' }
   | { readonly type: 'refused'; readonly code: string };
@@ -38,7 +38,10 @@ interface Present {
 }
 export type EntityState = Present | null;
 
-/** In a box, so that a restore to what is there already is not taken for an operation that never changes anything. */
+/**
+ * Wraps the state, so that a restore can return a new object even if the state is equal. The search would otherwise
+ * treat that restore as an operation that never changes anything.
+ */
 interface Boxed {
   readonly state: EntityState;
 }
@@ -54,7 +57,7 @@ export const entityModel: SequentialModel<Boxed, EntityEvent, EntityOutput> = {
 };
 
 export function checkEntityHistory(operations: readonly EntityOperation[], stepsMax?: number): EntityVerdict {
-  // A read that was never answered says nothing, and only widens the search.
+  // An unanswered read constrains nothing, and only widens the search.
   const telling = operations.filter((each) => each.output !== undefined || each.input.type !== 'get');
   const seen = new Set<string>();
   for (const { key, input, output } of telling) {
@@ -68,7 +71,10 @@ export function checkEntityHistory(operations: readonly EntityOperation[], steps
   );
 }
 
-/** Which of several values that nobody has seen was written, nobody can tell. */
+/**
+ * Marks unanswered writes as interchangeable if no client has seen their values, because it is impossible to tell which
+ * of them took effect.
+ */
 function withoutUnseen(operation: EntityOperation, seen: ReadonlySet<string>): EntityOperation {
   const { key, input, output } = operation;
   if (output !== undefined || input.type === 'get' || input.type === 'restore') return operation;
@@ -78,7 +84,7 @@ function withoutUnseen(operation: EntityOperation, seen: ReadonlySet<string>): E
   return { ...operation, input: { ...input, value: unseenValue }, likeOthers };
 }
 
-/** No client writes it. */
+/** A placeholder value that no client writes. */
 const unseenValue = -1;
 
 function expected(
@@ -113,7 +119,7 @@ function isSame(a: EntityOutput, b: EntityOutput): boolean {
   return a.type === b.type;
 }
 
-/** For people: one line for each operation, in the order of their calls. */
+/** Formats a history for a report, with one line per operation in the order of the calls. */
 export function describeHistory(operations: readonly EntityOperation[]): string {
   const lines = [...operations]
     .sort((a, b) => a.calledAt - b.calledAt)

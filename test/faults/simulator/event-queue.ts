@@ -8,7 +8,7 @@ export interface Scheduled {
 }
 
 export class EventQueue {
-  /** Milliseconds since the world began. */
+  /** The virtual time, in milliseconds since the simulation began. */
   now = 0;
   readonly #heap: Scheduled[] = [];
   #order = 0;
@@ -20,12 +20,12 @@ export class EventQueue {
     return scheduled;
   }
 
-  /** The moment of what comes next; Infinity when nothing does. */
+  /** The time of the next event, or Infinity if there is none. */
   get nextAt(): number {
     return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Moves time to what comes next, and gives it. */
+  /** Removes the next event, advances the time to it, and returns its callback. */
   take(): (() => void) | undefined {
     const first = this.#pop();
     if (first === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Carries out what the plan has: does things to controllers, links, clocks, disks and the membership. */
+/** Injects the faults of a plan into controllers, links, clocks, disks and the membership. */
 
 import { isLater, lastPromising } from '../../../node/raft/data-loss.js';
 import { isVoter } from '../../../node/raft/index.js';
@@ -13,14 +13,14 @@ import { Rejoins } from './rejoins.js';
 import { Restores } from './restores.js';
 import type { World } from './world.js';
 
-/** A stranded leader is read from for so long: it has stepped down by then. */
+/** How long clients keep reading from a leader that is cut off. It has stepped down by then. */
 const strandedReadsMs = 250;
-/** After an election, the membership is tried to be changed so often, within so long. */
+/** After an election, a membership change is attempted `eagerAttempts` times within `eagerMs`. */
 const eagerAttempts = 4;
 const eagerMs = 15;
 
 const overtakenMs = [60, 300] as const;
-/** As shares of that time. */
+/** When the writes that overtake a snapshot are made, as fractions of the snapshot's delay. */
 const overtakingWritesAt = [0.2, 0.5, 0.8];
 
 export class Faults {
@@ -71,8 +71,8 @@ export class Faults {
   }
 
   /**
-   * Delays a snapshot until the log overtakes it: a member with the whole log takes the lead, and so much is written that
-   * the fetching member compacts beyond the snapshot.
+   * Called when a member starts to fetch a snapshot. May delay the snapshot until the log overtakes it: a member with
+   * the whole log becomes leader, and clients write so much that the fetching member compacts beyond the snapshot.
    */
   fetches(fetcher: SimulatedController): void {
     const world = this.#world;
@@ -335,7 +335,7 @@ export class Faults {
       client?.burst(writes, leader);
       if (stallMs > 0) {
         for (const each of others.slice(0, company)) each.stalledUntil = world.queue.now + forMs + stallMs;
-        // More comes while what came first waits for the disk.
+        // Another write arrives while the first ones are waiting for the disk.
         world.queue.schedule(forMs / 4, () => client?.burst(1, leader));
       }
       for (let at = 10; at < Math.min(forMs, strandedReadsMs); at += 12)
@@ -343,7 +343,10 @@ export class Faults {
     });
   }
 
-  /** Where the others are a quorum, one of them has to lead, and commit, long before this is mended. */
+  /**
+   * Drops the leader's appends or their replies. If the other voters form a quorum, they must elect a leader and commit
+   * before the fault ends.
+   */
   #hang({ direction, writes, forMs }: Extract<Action, { type: 'hung lane' }>): void {
     const world = this.#world;
     const leader = world.leader();
@@ -356,7 +359,7 @@ export class Faults {
     world.clients.at(-1)?.burst(writes, leader);
     world.queue.schedule(forMs - 1, () => {
       if (!world.isFaulty || 2 * (voters.length - 1) <= voters.length) return;
-      // With slow disks the lead may have come back to it since.
+      // Only the commit index is checked, because with slow disks the old leader may have been elected again.
       if (committed() > before) world.cover('role: leads in the place of one that is not answered');
       else world.violate('hung lane', `nothing was committed for ${forMs} ms after ${leader.id} was cut off`);
     });
@@ -423,7 +426,7 @@ export class Faults {
       }
       case 'minority leader':
       case 'halves': {
-        // With the subject as few as leave the others a majority, or about half.
+        // The subject's side is about half of the controllers, or the largest minority.
         const size = shape === 'halves' ? Math.ceil(all.length / 2) : Math.ceil(all.length / 2) - 1;
         const side = new Set([subject, ...rotate(others, nth).slice(0, Math.max(0, size - 1))]);
         return between(
@@ -432,7 +435,7 @@ export class Faults {
         );
       }
       default: {
-        // A bridge: the subject reaches both sides, and they do not reach each other.
+        // A bridge: the subject reaches both sides, but the sides do not reach each other.
         const half = rotate(others, nth);
         const middle = Math.ceil(half.length / 2);
         return between(half.slice(0, middle), half.slice(middle));
@@ -443,8 +446,8 @@ export class Faults {
   // ----------------------------------------------------------------------------------------------------------------- disks
 
   /**
-   * Raft bears what a minority loses for good, so no more than that is spoilt: one of three voters or more, and not while a
-   * change of membership is under way, after which it might be one of two.
+   * Whether the subject's disk may lose data. Raft tolerates permanent loss only on a minority, so at most one of three
+   * or more voters is damaged. No disk is damaged during a membership change, which might leave only two voters.
    */
   #maySpoil(subject: SimulatedController): boolean {
     const { controllers, checker } = this.#world;
@@ -473,7 +476,7 @@ export class Faults {
   #rot(subject: SimulatedController, nth: number): void {
     const { disk } = subject;
     if (!this.#maySpoil(subject) || disk.entries.length === 0) return;
-    // Half of them at the end, where it may not be known to be committed yet.
+    // Half of the time, corrupt the last entry, which may not be known to be committed yet.
     disk.rotten.add(nth % 2 === 0 ? disk.point.index + 1 + (nth % disk.entries.length) : disk.lastIndex);
     this.#world.cover('disk: an entry rots');
     // The next start checks the entries that are not known to be committed.
@@ -516,7 +519,10 @@ export class Faults {
     for (const at of [0, 15]) world.queue.schedule(at, () => world.clients.at(-1)?.burst(1, leader));
   }
 
-  /** Copies a disk now, and restores the copy later. If two processes ran from one disk, the first may come back after that. */
+  /**
+   * Copies a disk now, and restores the copy later. With `twinMs`, the original disk returns after that, as if two
+   * processes had run from one disk.
+   */
   #setBack(
     subject: SimulatedController,
     { afterMs, downMs, twinMs, how }: Extract<Action, { type: 'set back' }>,
@@ -525,7 +531,7 @@ export class Faults {
     const image = subject.disk.image();
     world.queue.schedule(afterMs, () => {
       if (!world.isFaulty || !this.#maySpoil(subject)) return;
-      // A whole device that went back can only be noticed if the others remember more than it holds.
+      // The rollback of a whole device can be detected only if the other voters remember more than the device holds.
       const isNoticed = how === 'files' || this.#allKnowBetter(subject, image);
       if (!isNoticed) return;
       subject.crash('power');
@@ -601,7 +607,7 @@ export class Faults {
     const member = leader.incarnation?.member;
     const watched = leader.incarnation?.watched;
     if (member === undefined || watched === undefined || leader.isPaused) return;
-    // One operation at a time: nobody joins or leaves while the model is exchanged.
+    // Production runs one operation at a time, so the membership does not change during a restore.
     if (this.restores.isUnderWay && change.transition !== 'leave-joint') return;
     world.active = leader;
     const before = member.core.status();
@@ -669,7 +675,7 @@ export class Faults {
     }
   }
 
-  /** With a voter that is gone for good, nobody may be taken from the healthy ones. */
+  /** Whether a voter may be removed or demoted. While one voter's disk is damaged, all healthy voters are needed. */
   #removable({ voters }: Configuration): boolean {
     return voters.every((id) => !this.#world.controllers.some((each) => each.id === id && isSpoilt(each)));
   }

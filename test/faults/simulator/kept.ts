@@ -1,6 +1,7 @@
 /**
- * Schedules that once failed. Whole plans are kept, because a seed draws another plan as soon as `plan.ts` changes. The file has one
- * JSON object a line; the report of a failed schedule ends with the line to add, without `what` the fault was.
+ * Schedules that once failed, kept as regression tests. Whole plans are stored, because a seed yields a different plan
+ * as soon as `plan.ts` changes. The file has one JSON object per line. The report of a failed schedule ends with the
+ * line to add, in which only the description `what` has to be filled in.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';

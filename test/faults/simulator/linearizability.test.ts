@@ -10,7 +10,7 @@ import {
 import { checkLinearizable, impossible } from './linearizability.js';
 
 let clients = 0;
-/** One operation from `calledAt` to `returnedAt`; without an output it never returned. */
+/** Builds an operation that lasts from `calledAt` to `returnedAt`. An operation without an output never returned. */
 function op(calledAt: number, returnedAt: number, input: EntityEvent, output?: EntityOutput): EntityOperation {
   clients += 1;
   return {
@@ -137,7 +137,7 @@ test('beyond its bound the search says that it does not know', (t) => {
   t.is(checkEntityHistory(history, 1_000).verdict, 'inconclusive');
 });
 
-/** Operations that really took effect one at a time, at a moment between call and return. */
+/** Generates a linearizable history: the operations take effect one at a time, each between its call and its return. */
 function truthful(seed: number, length = 24): EntityOperation[] {
   const random = seededRandom(seed);
   const history: EntityOperation[] = [];
@@ -155,13 +155,13 @@ function truthful(seed: number, length = 24): EntityOperation[] {
   return random.shuffle(history);
 }
 
-/** Half of them to nothing. */
+/** Generates a restore. Half of the restores delete the entity. */
 function restore(random: Random): EntityEvent {
   const value = random.between(0, 24);
   return { type: 'restore', state: random.chance(0.5) ? null : { version: random.between(1, 3), value } };
 }
 
-/** Tries every answer there is: the model takes one only. */
+/** Finds the only answer that the model accepts, by trying all candidates. */
 function answerOf(held: typeof entityModel.initial, input: EntityEvent): EntityOutput {
   const { state } = held;
   const answers: EntityOutput[] = [
@@ -179,7 +179,7 @@ function answerOf(held: typeof entityModel.initial, input: EntityEvent): EntityO
   return possible[0];
 }
 
-/** Tries all orders, without any cleverness. */
+/** The reference implementation, which tries every order. */
 function bruteForce(history: readonly EntityOperation[], state = entityModel.initial): boolean {
   if (history.every((each) => each.returnedAt === undefined)) return true;
   const firstReturn = Math.min(...history.map((each) => each.returnedAt ?? Number.POSITIVE_INFINITY));

@@ -1,29 +1,32 @@
 /**
- * Judges a history of operations: could they have happened one at a time, each at some moment between its call and its
- * return? The search is Wing and Gong's (1993), with Lowe's memoisation (2017): a pair of *which operations are placed* and
- * *what state they lead to* is never explored twice. The history is partitioned by key first, which is sound because
- * linearizability is local (Herlihy and Wing 1990).
+ * Checks whether a history is linearizable, that is, whether its operations could have happened one at a time, each at
+ * some moment between its call and its return. The search is Wing and Gong's (1993), with Lowe's memoisation (2017):
+ * the same set of placed operations with the same resulting state is never explored twice. The history is partitioned
+ * by key first, which is sound because linearizability is local (Herlihy and Wing 1990).
  *
- * An operation whose outcome was never learnt may have happened at any time after its call, or not at all: it need not be
- * placed, and whatever it would have answered is possible.
+ * An operation with an unknown outcome may have happened at any time after its call, or not at all. It need not be
+ * placed, and any output is accepted for it.
  *
- * The search is bounded; beyond the bound the verdict is `inconclusive`, which is neither yes nor no.
+ * The number of search steps is limited. At the limit, the verdict is `inconclusive`.
  */
 
 export interface Operation<Input, Output> {
   readonly key: string;
-  /** Whose it was: for people who read the report. */
+  /** The client that made the call. Used only in reports. */
   readonly client: string;
   readonly input: Input;
-  /** Undefined where it was never learnt. */
+  /** Undefined if the outcome is unknown. */
   readonly output: Output | undefined;
-  /** By one clock for all. At the same moment, calls count as earlier than returns: the weaker assumption. */
+  /**
+   * The time of the call, on a clock that all clients share. A call counts as earlier than a return at the same time,
+   * which is the weaker assumption.
+   */
   readonly calledAt: number;
-  /** Undefined where `output` is. */
+  /** Undefined if `output` is undefined. */
   readonly returnedAt: number | undefined;
   /**
-   * Operations of unknown outcome with the same text here are interchangeable. The one called first is placed first, which
-   * misses no order, because it fits wherever a later one does.
+   * Operations of unknown outcome that have the same value here are interchangeable. The search places them in the
+   * order of their calls. This misses no solution, because an earlier one fits wherever a later one does.
    */
   readonly likeOthers?: string;
 }
@@ -31,9 +34,11 @@ export interface Operation<Input, Output> {
 /** The behaviour of one key when operations come one at a time. */
 export interface SequentialModel<State, Input, Output> {
   readonly initial: State;
-  /** The next state, which is the same object if nothing changes; `impossible` if this output cannot occur. */
+  /**
+   * Returns the next state, which is the same object if nothing changes, or `impossible` if this output cannot occur.
+   */
   step(state: State, input: Input, output: Output | undefined): State | typeof impossible;
-  /** Equal for equal states only. */
+  /** Returns a key that two states share only if they are equal. */
   stateKey(state: State): string;
 }
 
@@ -50,7 +55,7 @@ export type Verdict<Input, Output> =
       readonly stuck: readonly Operation<Input, Output>[];
     };
 
-/** Steps of the search for one key. A history without faults needs about one for each operation. */
+/** The limit on search steps for one key. A history without faults needs about one step per operation. */
 export const searchStepsMax = 2_000_000;
 
 export function checkLinearizable<State, Input, Output>(
@@ -73,7 +78,7 @@ export function checkLinearizable<State, Input, Output>(
   return inconclusive ?? { verdict: 'linearizable' };
 }
 
-/** A call or a return, in a doubly linked list from which placed operations are lifted out. */
+/** A call or a return, as a node of a doubly linked list. The nodes of placed operations are unlinked. */
 interface Moment {
   readonly operation: number;
   readonly isCall: boolean;
@@ -84,11 +89,12 @@ interface Moment {
 }
 
 /**
- * At each place operations are tried in this order:
- * - `settled`: it returned and changes nothing (a read, a refusal). It rules out no later operation, so it is placed as soon
- *   as it fits, and where nothing can follow, nothing else is tried in its place.
- * - `changing`: it returned.
- * - `unknown`: it did not. Most of these are not needed, and to try them first would be to try their subsets.
+ * The kinds of operations, in the order in which the search tries them at each position:
+ * - `settled`: the operation returned and changes nothing, like a read or a refusal. It rules out no later operation,
+ *   so it is placed as soon as it fits, and backtracking tries no alternative to it.
+ * - `changing`: the operation returned and changes the state.
+ * - `unknown`: the operation never returned. Most of these are not needed, and trying them first would explore all
+ *   their subsets.
  */
 type Kind = 'settled' | 'changing' | 'unknown';
 
@@ -108,7 +114,7 @@ class Search<State, Input, Output> {
   /** One bit for each operation that is placed. */
   readonly #bits: Uint32Array;
   readonly #stack: Placed<State>[] = [];
-  /** For each interchangeable operation: the one of its kind that was called before it. */
+  /** For each interchangeable operation, the index of the previous call with the same `likeOthers`. */
   readonly #earlierAlike: readonly (number | undefined)[];
   #unplaced: number;
   #longest: readonly number[] = [];
@@ -145,13 +151,14 @@ class Search<State, Input, Output> {
         }
         continue;
       }
-      // A return whose call is not placed (or the end): nothing after it may come first.
+      // The scan has reached the end, or the return of an unplaced operation, which no later call may precede. Scan
+      // again for the next kind.
       if (kind !== 'unknown') {
         kind = kind === 'settled' ? 'changing' : 'unknown';
         moment = this.#head.next;
         continue;
       }
-      // So what was placed last is wrong.
+      // No operation fits here, so backtrack.
       if (this.#stack.length > this.#longest.length) this.#longest = this.#stack.map(({ call }) => call.operation);
       const last = this.#takeBack();
       if (last === undefined) return this.#refuted();
@@ -162,7 +169,7 @@ class Search<State, Input, Output> {
     return { verdict: 'linearizable' };
   }
 
-  /** The last place at which something else can be tried; undefined when there is none. */
+  /** Unplaces operations up to the last one that has alternatives, and returns it. Undefined if there is none. */
   #takeBack(): Placed<State> | undefined {
     for (let last = this.#stack.pop(); last !== undefined; last = this.#stack.pop()) {
       this.#putBack(last.call);
@@ -178,7 +185,7 @@ class Search<State, Input, Output> {
     const earlier = this.#earlierAlike[call.operation];
     if (earlier !== undefined && !this.#isPlaced(earlier)) return impossible;
     const after = this.#model.step(before, operation.input, operation.output);
-    // Skip an optional operation that changes nothing.
+    // Only a `settled` operation may leave the state unchanged. An `unknown` one that changes nothing is never needed.
     if (after === impossible || Object.is(after, before) !== (kind === 'settled')) return impossible;
     this.#flip(call.operation);
     const configuration = `${this.#placedKey()}|${this.#model.stateKey(after)}`;
@@ -239,7 +246,7 @@ function earlierAlike(operations: readonly Operation<unknown, unknown>[]): reado
   return found;
 }
 
-/** The list's head, which stands for no moment. */
+/** Builds the list of calls and returns in time order, and returns its sentinel head. */
 function momentsOf(operations: readonly Operation<unknown, unknown>[]): Moment {
   const moments: { readonly at: number; readonly moment: Moment }[] = [];
   for (const [operation, { calledAt, returnedAt }] of operations.entries()) {

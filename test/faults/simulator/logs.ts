@@ -1,11 +1,11 @@
 /**
- * The logs that a cluster has had. A world begins with one. When the quorum is lost for good and a survivor goes on alone, a
- * new one begins, with a timeline of its own; members of the old one may come back and go on with it until they hear of
- * that. Each log is held to Raft's promises by a checker of its own, and each is judged by the history of its members'
- * answers.
+ * The Raft logs that a cluster has had. A simulation begins with one log. When the quorum is lost permanently and a
+ * survivor is recovered, a new log begins on a new timeline. Members of the old log may return, and continue it until
+ * they learn of the recovery. Each log has its own checker for Raft's invariants, and the answers of its members are
+ * checked for linearizability separately.
  *
- * A recovery may lose only the acknowledged writes that the chosen survivor's log lacks. Every write in that log must be in
- * the new model, once.
+ * A recovery may lose only the acknowledged writes that the chosen survivor's log lacks. Every write in that log must
+ * be in the new model exactly once.
  */
 import type { Timeline } from '../../../messaging/position.js';
 import type { ModelMeta, ModelStore } from '../../../node/model/index.js';
@@ -20,20 +20,23 @@ import type { World } from './world.js';
 export interface Log {
   readonly timeline: Timeline;
   readonly checker: Checker;
-  /** Absent: it is the first one. */
+  /** The recovery that began the log. Undefined for the first log. */
   readonly begun?: Recovery;
 }
 
-/** How a log began that is not the first. */
+/** The recovery that began a new log. */
 export interface Recovery {
   readonly by: NodeId;
   readonly at: number;
-  /** Nothing of the new log stands at or before it. */
+  /** The index at which the new log begins. All its entries come after this index. */
   readonly index: Index;
   readonly parent: Log;
-  /** The state of each key that clients write. */
+  /** The state at the recovery of each key that clients write. */
   readonly states: ReadonlyMap<string, EntityState>;
-  /** Requests whose outcome the survivor knew: a retry is answered by that. And whether clients can have been told just that. */
+  /**
+   * The requests whose outcome the survivor knew, and with which it answers retries. The value is true if that outcome
+   * is the only answer that the client can have received.
+   */
   readonly inherited: ReadonlyMap<string, boolean>;
 }
 
@@ -61,7 +64,7 @@ export function beginRecoveredLog(world: World, recovered: RecoveredLog): Log {
   for (const requestId of world.requestIds()) {
     const row = model.outcomeOf(requestId);
     if (row === undefined) continue;
-    // A request that was judged before and after a restore may have got the answer that the restore took back.
+    // If a request was decided both before and after a restore, its client may have received the earlier answer.
     const isAnswer = isCommittedHere(recovered, row.index) && !parent.checker.wasJudgedEarlier(requestId);
     inherited.set(requestId, isAnswer);
     checker.inherit(requestId, row.index, row.type !== 'refused');
@@ -70,12 +73,15 @@ export function beginRecoveredLog(world: World, recovered: RecoveredLog): Log {
   return { timeline, checker, begun: { by: by.id, at: world.queue.now, index, parent, states, inherited } };
 }
 
-/** A timeline above all others, one voter, and all others removed for ever; in a term in which nobody has voted. */
+/**
+ * Checks the start of a recovered log: its epoch is above all others, its term is new, the survivor is the only voter,
+ * and all other members are removed.
+ */
 function checkBeginning(world: World, { by, meta, before, parent }: RecoveredLog): void {
   const wrong = (text: string): void => world.violate('recovery', `${by.id} has gone on alone, and ${text}`);
   const { position, logTimeline, configuration, term } = meta;
   const epochMax = Math.max(parent.checker.epoch, ...world.logs.map(({ checker }) => checker.epoch));
-  // Also above a restore that this survivor never heard of: routers may have followed that.
+  // The epoch must also exceed that of a restore which the survivor missed, because routers may have followed it.
   if (position.timeline.epoch <= epochMax)
     wrong(`begins epoch ${position.timeline.epoch}; there was ${epochMax} already`);
   if (position.timeline.epoch <= before.meta.position.timeline.epoch) wrong('its timeline is not above the one before');
@@ -103,7 +109,7 @@ function checkNothingIsLost(world: World, recovered: RecoveredLog): void {
   count(world.coverage, lost > 0 ? 'recovery: writes were only elsewhere' : 'recovery: nothing was lost');
 }
 
-/** The survivor held, at this index, what was committed there. */
+/** Whether the survivor's entry at `index` was the committed one. */
 function isCommittedHere({ before, parent: { checker } }: RecoveredLog, index: Index): boolean {
   const term = before.termAt(index);
   return term === 'compacted' || (term !== undefined && term === checker.committedTermAt(index));

@@ -1,4 +1,4 @@
-/** `npm run faults simulate`: runs schedules from seeds, or one seed with all that happens in it. */
+/** `npm run faults simulate`: runs the schedules of many seeds, or the schedule of one seed in detail. */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { readArguments, refuse, type Usage } from '../../support/options.js';
@@ -133,7 +133,7 @@ async function runMany(profile: World | undefined): Promise<boolean> {
   return summary.failures.length === 0;
 }
 
-/** Where nothing ran there is nothing to be glad of. */
+/** Adds up the summaries in the files. Returns false if a schedule failed, or if none ran. */
 function sumUp(paths: readonly string[]): boolean {
   const summaries = paths.map(summaryIn);
   const summary = sumOf(summaries);
@@ -166,7 +166,7 @@ function perSecond({ schedules, elapsedMs }: Summary): string {
   return ((schedules / Math.max(1, elapsedMs)) * 1_000).toFixed(0);
 }
 
-/** One schedule of a world that has no plan. */
+/** Runs one schedule of the profile `core` or `fleet`, which have no plan. */
 async function runUnplanned(world: 'core' | 'fleet', seed: number): Promise<boolean> {
   const onTrace = values.trace ? console.log : undefined;
   const { violation } = world === 'core' ? simulateCore(seed) : await simulateFleet(seed, onTrace);

@@ -1,4 +1,4 @@
-/** A copy of the compiled code that is needed to simulate, with one deliberate fault in it. */
+/** Copies the compiled code that the simulator needs, and applies one mutation to the copy. */
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Mutation } from './mutations.js';
@@ -17,7 +17,7 @@ const copied = [
   'test/support',
 ];
 
-/** Empties `folder` and lays the copy out in it. Returns where its compiled code is. */
+/** Empties `folder` and creates the copy in it. Returns the path of the copy's compiled code. */
 export function copyMutated(mutation: Mutation, folder: string): string {
   const copy = join(folder, 'dist');
   rmSync(folder, { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /**
- * `npm run faults mutants`: applies each mutation to a copy of the compiled code, runs schedules until a check fails, and
- * prints which check it was. A mutant that lives is a hole in the simulator.
+ * `npm run faults mutants`: applies each mutation to a copy of the compiled code, runs schedules until a check fails,
+ * and prints that check. A mutant that survives reveals a gap in the simulator.
  */
 import { spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { type Mutation, mutations } from './mutations.js';
 import type { Failure, Summary } from './runner.js';
 
 const root = join(import.meta.dirname, '..', '..', '..');
-/** A folder for this run alone, because another run may be under way. */
+/** Each run has its own folder, because runs may be concurrent. */
 const copies = join(root, 'mutants', `${process.pid}`);
 
 const usage: Usage = {
@@ -39,7 +39,7 @@ interface Result {
   readonly schedules: number;
 }
 
-/** Dead is a mutant only by a seed that does no harm without it. */
+/** Runs schedules against one mutant. The mutant counts as killed only by a seed that passes without the mutation. */
 async function judge(mutation: Mutation, place: number): Promise<Result> {
   const folder = copyMutated(mutation, join(copies, `${place}`));
   const end = Number(values.from) + Number(values.seeds);

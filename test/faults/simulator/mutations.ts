@@ -1,16 +1,19 @@
 /**
- * Deliberate faults, one line each, in the compiled production code. Each is a mistake that a Raft has been shipped with, or
- * could be; the simulator is worth something only if it finds every one of them.
+ * Deliberate one-line bugs in the compiled production code. Each is a mistake that a Raft implementation has shipped or
+ * could ship, and the simulator must find all of them.
  *
- * Some likely mistakes are missing because they change nothing:
- * - A follower acknowledges, or commits up to, its last index instead of the last that was compared. The first append of a new
- *   leader holds an entry of its own term or one that conflicts, so whatever the follower had beyond it is gone by then.
- * - The leader compacts more than it keeps for others. Storage never drops entries that the durable model does not hold.
- * - A waiting proposal is settled without comparing terms. Its sender hears of the end of the leader's term before anything of
- *   the next term is applied.
- * - Committed entries are applied before they are on the member's own disk. The member stores a turn before it applies it.
- * - A member counts the vote of a readmitted id for its old directory. Too few voters miss a committed readmission to form a
- *   quorum with that one vote; `test/core/raft/generations.test.ts` holds the rule itself.
+ * Some likely mistakes are not listed, because they have no effect here:
+ * - A follower acknowledges, or commits up to, its last index instead of the last index that it compared. The first
+ *   append of a new leader contains an entry of its own term or a conflicting entry, so the follower has dropped any
+ *   later entries by then.
+ * - The leader compacts entries that it should keep for followers. Storage never drops entries that the durable model
+ *   lacks.
+ * - A pending proposal is resolved without comparing terms. The proposer learns that the leader's term has ended before
+ *   any entry of the next term is applied.
+ * - Committed entries are applied before they are on the member's own disk. The member stores the entries of a turn
+ *   before it applies them.
+ * - A member counts the vote of a readmitted id for its old directory. Too few voters miss a committed readmission to
+ *   form a quorum with that one vote. `test/core/raft/generations.test.ts` tests the rule directly.
  */
 
 import type { World } from './core.js';
@@ -18,14 +21,14 @@ import { fleetMutations } from './fleet/mutations.js';
 
 export interface Mutation {
   readonly name: string;
-  /** Compiled file, from the root of the build. */
+  /** The compiled file, relative to the root of the build. */
   readonly file: string;
-  /** Stands there exactly once. */
+  /** The text to replace. It must occur in the file exactly once. */
   readonly find: string;
   readonly replace: string;
   /** The rule that the mutation breaks. */
   readonly why: string;
-  /** Where it shows in a few places only: which profile leads there. */
+  /** The profile to run, if the bug shows only in rare situations that this profile produces. */
   readonly profile?: World;
 }
 
@@ -128,7 +131,7 @@ export const mutations: readonly Mutation[] = [
     profile: 'disks',
   },
 
-  // ---------------------------------------------------------------------------------- a member that lost part of its past
+  // ----------------------------------------------------------------------------------------- a member that lost data
   {
     name: 'older disk not noticed',
     file: raft('data-loss'),
@@ -665,7 +668,7 @@ export const mutations: readonly Mutation[] = [
     profile: 'restores',
   },
 
-  // Recovery
+  // ---------------------------------------------------------------------------------------- operations and recoveries
   {
     name: 'operation not gone on with by the next leader',
     file: 'node/server/operations/index.js',

@@ -1,4 +1,4 @@
-/** A network that loses, duplicates, delays and reorders, and whose links can be cut in each direction. */
+/** A network that loses, duplicates, delays and reorders messages, and whose links can be cut in each direction. */
 import type { Message } from '../../../node/raft/types.js';
 import type { Random } from '../../support/random.js';
 import { type Coverage, count } from './coverage.js';
@@ -9,11 +9,11 @@ export interface Filter {
   readonly place: number;
   readonly direction: 'from' | 'to';
   readonly message: Message['type'] | 'request' | 'answer';
-  /** Absent: they are lost. */
+  /** How long matching messages are delayed. If undefined, they are dropped. */
   readonly delayMs?: number;
 }
 
-/** Places in the network; more than any schedule has controllers. */
+/** The number of network addresses ("places"), which limits the controllers in a schedule. */
 export const placesMax = 16;
 const stragglerMs = 250;
 
@@ -22,7 +22,7 @@ export class Network {
   readonly #random: Random;
   readonly #coverage: Coverage;
   readonly #plan: Plan['network'];
-  /** How many faults cut this link; by `from * placesMax + to`. */
+  /** The number of active faults that cut each link, indexed by `from * placesMax + to`. */
   readonly #cuts = new Uint8Array(placesMax * placesMax);
   readonly #loss = new Float64Array(placesMax * placesMax);
   readonly #lastAt = new Float64Array(placesMax * placesMax);
@@ -72,7 +72,7 @@ export class Network {
     );
   }
 
-  /** Cuts one direction; returns how to mend it. */
+  /** Cuts one direction of a link. Returns a function that restores it. */
   cut(from: number, to: number): () => void {
     const link = from * placesMax + to;
     this.#cuts[link] = (this.#cuts[link] ?? 0) + 1;
@@ -97,7 +97,7 @@ export class Network {
     };
   }
 
-  /** From now on it only delays. */
+  /** Ends all network faults. Messages are still delayed. */
   heal(): void {
     this.#healed = true;
     this.#cuts.fill(0);

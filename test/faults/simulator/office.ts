@@ -1,7 +1,7 @@
 /**
- * The parts of a controller that a recovery needs besides the member: it publishes its status, hears the others, knows which
- * log counts, and recovers on request. They are the production code of `node/server`; the office connects them to the
- * simulation.
+ * The parts of a controller that a recovery needs besides the member. They publish the status, receive the statuses of
+ * other controllers, track which log is current, and recover on request. They are the production code of `node/server`,
+ * and `Office` connects them to the simulation.
  */
 
 import type { Timeline } from '../../../messaging/position.js';
@@ -23,10 +23,10 @@ import type { SimulatedStorage } from './disk.js';
 import { clusterName } from './names.js';
 import type { World } from './world.js';
 
-/** In production once a second; a simulated second holds more. */
+/** Production publishes once a second, but simulated timeouts are much shorter. */
 const publishEveryMs = 100;
 const changeDelayMs = 5;
-/** So long are the others listened to before one is judged to be a survivor. */
+/** How long a recovery collects the statuses of other controllers to find the survivors. */
 const listenMs = 40;
 
 export interface OfficeSurroundings {
@@ -88,7 +88,7 @@ export class Office {
     context.signals
       .on('leftBehind', (by, timeline) => controller.leaveBehind(by, timeline))
       .on('statusChanged', () => this.changed());
-    // The simulation feeds the board, which never subscribes.
+    // The simulation passes statuses to the board directly, so the board never subscribes.
     this.board = new StatusBoard(context, { senders: { mismatch: () => undefined } });
     this.#logExtents = new LogExtents(context, { board: this.board });
     this.#watch = new TimelineWatch(context);
@@ -111,7 +111,7 @@ export class Office {
     this.#surroundings.clock.every(publishEveryMs, () => this.#publish());
   }
 
-  /** Others are told soon. */
+  /** Publishes the status after a short delay. */
   changed(): void {
     if (this.#changePending) return;
     this.#changePending = true;
@@ -137,12 +137,12 @@ export class Office {
     this.#watch.otherLog(from, theirs, relation);
   }
 
-  /** Another survivor asks to be the one that goes on. */
+  /** Handles the claim of another survivor that wants to be the one to recover. */
   promise(by: NodeId): void {
     this.#recovery.promise(by);
   }
 
-  /** As an operator asks for it. */
+  /** Starts a recovery, as an operator's request does. */
   async recover(leaveBehind: readonly NodeId[]): Promise<void> {
     await this.#recovery.begin({ leaveBehind });
   }

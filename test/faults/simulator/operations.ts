@@ -1,6 +1,7 @@
 /**
- * Operations as operators start them, while faults happen: the service that runs them on a leader, its engine and workflows
- * are the production's (`node/server/operations/index.ts`, `node/workflows`). Their NATS messages are dropped.
+ * Starts operations as an operator does, while faults happen. The service that runs them on the leader, its engine and
+ * the workflows are production code (`node/server/operations/index.ts`, `node/workflows`). Their NATS messages are
+ * dropped.
  */
 
 import { toQuorateError } from '../../../messaging/errors.js';
@@ -18,23 +19,23 @@ import type { World } from './world.js';
 
 type OperationAction = Extract<Action, { readonly type: 'operation' }>;
 
-/** The service of one member. */
+/** Creates the operation service of one member. */
 export function operationServiceOf(replica: Member, snapshotServer: SnapshotServer, office: Office): OperationService {
-  // The workflows that need more than this (restores, migrations) are not started here.
+  // Restores and migrations need more parts than these, and are not started here.
   const parts: Given<OperationParts> = { replica, snapshotServer, board: office.board, routers: () => undefined };
   return new OperationService(office.context, parts as OperationParts);
 }
 
 const retryMs = 120;
 const attemptsMax = 6;
-/** Not known, or not now: asked again with the same request id. */
+/** Errors that are temporary or leave the outcome unknown. The request is retried with the same request id. */
 const passing = new Set<string>(['timeout', 'leadership-lost', 'no-leader', 'not-leader', 'overloaded', 'stopping']);
 
 export class Operations {
   readonly #world: World;
   readonly #judged = new Set<string>();
   readonly #runners = new Map<string, string>();
-  /** In which each began. */
+  /** The term in which each operation began. */
   readonly #terms = new Map<string, number>();
   #made = 0;
 
@@ -79,7 +80,7 @@ export class Operations {
     }
   }
 
-  /** Asks the present leader, and asks again if it dies before it answers. */
+  /** Sends the request to the current leader, and retries if no final answer arrives in time. */
   #ask(parameters: WorkflowParameters, requestId: string, attemptsLeft: number): void {
     const world = this.#world;
     if (!world.isFaulty || attemptsLeft === 0) return;
@@ -106,7 +107,7 @@ export class Operations {
     });
   }
 
-  /** A record was written, and this is the first model that holds it. */
+  /** Checks the operations after a record was written. `model` is the first model that contains the record. */
   #changed(model: ModelStore, term: Term): void {
     for (const { value } of model.records('operation')) {
       const { operation } = value;
@@ -128,7 +129,7 @@ export class Operations {
   }
 
   #missing({ id, parameters }: Operation, model: ModelStore): string | undefined {
-    // Recoveries of these worlds are asked for by nobody, and leave no record.
+    // Simulated recoveries have no requester and leave no record.
     if (!isAsked(parameters)) return undefined;
     if (parameters.workflow !== 'transfer') return missingEffect(parameters, model);
     const since = this.#terms.get(id) ?? 0;
@@ -137,7 +138,10 @@ export class Operations {
   }
 }
 
-/** Nothing else changes the membership in such a world, so that it must be there the moment that success is said. */
+/**
+ * Describes the effect that a finished operation lacks, if any. Nothing else changes the membership in these schedules,
+ * so the effect must be present as soon as the operation reports success.
+ */
 function missingEffect(parameters: WorkflowParameters, model: ModelStore): string | undefined {
   const configuration = model.meta()?.configuration;
   if (configuration === undefined) return 'there is no configuration';

@@ -1,8 +1,10 @@
 /**
- * The plan of one schedule, drawn from its seed before it begins: how many members, how fast, how bad the network is, and a
- * list of timed faults. It is plain data, so that a failing schedule can be made smaller by leaving parts of it out. Each
- * schedule draws which kinds of faults it has at all ("swarm testing", Groce and others 2012): many bugs need one kind of
- * fault again and again, and are drowned when all kinds come at once.
+ * The plan of one schedule, generated from its seed in advance: the number of members, the timing, the quality of the
+ * network, and a list of timed faults. A plan is plain data, so a failing schedule can be minimised by leaving parts of
+ * it out.
+ *
+ * Each schedule uses only a random subset of the kinds of faults ("swarm testing", Groce and others 2012). Many bugs
+ * need one kind of fault repeatedly, and stay hidden when all kinds are mixed.
  */
 import type { CompactionPolicy } from '../../../node/member/disk/compaction.js';
 import type { MemberTiming } from '../../../node/member/timing.js';
@@ -48,7 +50,7 @@ export type Action = { readonly at: number } & (
       readonly shape: 'isolate' | 'halves' | 'deaf' | 'mute' | 'bridge' | 'one-way' | 'minority leader';
       readonly who: Who;
       readonly forMs: number;
-      /** Goes and comes this often meanwhile; 0 where it stays. */
+      /** The interval at which the partition alternates between cut and healed; 0 for a steady partition. */
       readonly flapMs: number;
     }
   | { readonly type: 'lossy'; readonly who: Who; readonly loss: number; readonly forMs: number }
@@ -68,8 +70,9 @@ export type Action = { readonly at: number } & (
       readonly forMs: number;
     }
   /**
-   * The leader, alone or with one follower, is cut off while it is written to and read from: it gathers what will not be
-   * committed, and does not know that it is deposed. Before that, answers to it may be held back, to reach it late.
+   * The leader, alone or with one follower, is cut off while clients write to it and read from it. It appends entries
+   * that will not be committed, and does not know that it is deposed. Replies that were sent to it before the cut may
+   * be delayed, so that they arrive late.
    */
   | {
       readonly type: 'strand';
@@ -77,17 +80,22 @@ export type Action = { readonly at: number } & (
       readonly heldBackMs: number;
       readonly forMs: number;
       readonly writes: number;
-      /** The disk of the leader's company hangs for so long after they are back: it hears of the next leader in the same turn. */
+      /**
+       * How long the disk of the follower that was cut off with the leader stays stalled after the partition heals. The
+       * follower then receives the next leader's messages in the same turn as the old leader's entries.
+       */
       readonly stallMs: number;
       readonly afterwards: 'nothing' | 'crash the others' | 'crash the leader' | 'strand again';
     }
   /**
-   * A follower receives entries that only it and its leader have, while its disk hangs. The next leader replaces them before
-   * they are stored. Unless the follower syncs in the background, the write that hung then fails for lack of space, so that it
-   * is collected with the next one.
+   * While its disk is stalled, a follower receives entries that only it and its leader have. The next leader replaces
+   * them before they are stored. Unless the follower syncs in the background, the stalled write then fails for lack of
+   * space, so that it is merged with the next write.
    */
   | { readonly type: 'overwrite'; readonly nth: number; readonly forMs: number }
-  /** Heartbeats of the leader arrive, its entries do not, or no answer to them: as when one of its connections hangs. */
+  /**
+   * The leader's heartbeats arrive, but its appends or their replies are lost, as when one of its connections hangs.
+   */
   | { readonly type: 'hung lane'; readonly direction: 'out' | 'in'; readonly writes: number; readonly forMs: number }
   | { readonly type: 'clock rate'; readonly who: Who; readonly rate: number; readonly forMs: number }
   | { readonly type: 'clock jump'; readonly who: Who; readonly byMs: number }
@@ -100,8 +108,8 @@ export type Action = { readonly at: number } & (
   | { readonly type: 'rot snapshot'; readonly who: Who }
   | { readonly type: 'lose log'; readonly who: Who }
   /**
-   * The disk is later set back to its present state. `twinMs` after that, unless 0, the original returns. `blocks`: the
-   * files keep their identity.
+   * The disk is copied, and rolled back to that copy after `afterMs`. Unless `twinMs` is 0, the original disk returns
+   * that long after the restart. With `blocks`, the files keep their identity.
    */
   | {
       readonly type: 'set back';
@@ -113,9 +121,15 @@ export type Action = { readonly at: number } & (
     }
   | { readonly type: 'empty disk'; readonly who: Who; readonly downMs: number }
   | { readonly type: 'membership'; readonly change: MembershipAction; readonly nth: number }
-  /** The leader is removed while it is written to, and soon cannot tell anybody that its removal is committed. */
+  /**
+   * The leader is removed while clients write to it. Soon after, it is muted and cannot announce that its removal is
+   * committed.
+   */
   | { readonly type: 'farewell'; readonly writes: number; readonly silentAfterMs: number; readonly silentMs: number }
-  /** A follower that alone has acknowledged what the leader commits loses it to rot, and then the leader is away. */
+  /**
+   * The leader commits entries that only one follower has acknowledged. That follower's last entry is then corrupted,
+   * and the leader crashes.
+   */
   | {
       readonly type: 'owe';
       readonly nth: number;
@@ -125,7 +139,10 @@ export type Action = { readonly at: number } & (
     }
   | { readonly type: 'transfer'; readonly to: Who }
   | { readonly type: 'campaign'; readonly who: Who }
-  /** `share`: of the members that have the file when it is restored; `rots`: one of them has it damaged. */
+  /**
+   * A restore of the model. `share` is the fraction of members that have the file. With `rots`, one member's copy is
+   * corrupt.
+   */
   | {
       readonly type: 'restore';
       readonly nth: number;
@@ -138,7 +155,7 @@ export type Action = { readonly at: number } & (
   | {
       readonly type: 'recover';
       readonly nth: number;
-      /** At most; too few to decide in any case. */
+      /** The maximum number of surviving voters. They are always fewer than a quorum. */
       readonly survivors: number;
       readonly withLearners: boolean;
       readonly how: 'kill' | 'power';
@@ -146,15 +163,19 @@ export type Action = { readonly at: number } & (
       readonly waitMs: number;
       readonly choice: 'best' | 'other';
       readonly offline: boolean;
-      /** `unseen`: and do not hear of the new log for a while, so that they may elect a leader of theirs. */
+      /**
+       * Whether the lost voters return. With `unseen`, they are cut off from the new log for a while, so they may elect
+       * their own leader.
+       */
       readonly back: 'never' | 'seen' | 'unseen';
       readonly backAfterMs: number;
       readonly unseenMs: number;
       readonly joinAfterMs: readonly number[];
     }
   /**
-   * A member is removed, and a blank directory joins under its id. The old directory is `away` for so long from before its
-   * removal, and then runs beside the new one. A `bystander` is cut off with it, and so misses both changes.
+   * A member is removed, and a blank directory joins under its id. The old directory is `away` for `awayMs`, starting
+   * before its removal, and then runs alongside the new one. With `bystander`, another member is cut off for the same
+   * time, and so misses both changes.
    */
   | {
       readonly type: 'rejoin';
@@ -165,7 +186,7 @@ export type Action = { readonly at: number } & (
       readonly leads: boolean;
     }
   | { readonly type: 'burst'; readonly who: Who; readonly writes: number }
-  /** An operator starts one, and nobody else changes the membership. */
+  /** An operator starts an operation. In such a schedule, nothing else changes the membership. */
   | { readonly type: 'operation'; readonly workflow: SimulatedWorkflow; readonly nth: number }
 );
 
@@ -174,9 +195,9 @@ export interface Plan {
   readonly voters: number;
   readonly learners: number;
   readonly timing: MemberTiming;
-  /** In turns: a member that keeps little may lead others that keep much, and the other way round. */
+  /** Assigned to the controllers round-robin, so that a leader may keep fewer or more entries than its followers. */
   readonly compactions: readonly CompactionPolicy[];
-  /** Small, so that windows fill, reads go to the disk, and too much is refused. */
+  /** Small limits, so that windows fill up, entries are read from disk, and excess requests are refused. */
   readonly limits: Partial<RaftLimits>;
   readonly network: {
     readonly delayMs: number;
@@ -187,15 +208,17 @@ export interface Plan {
     /** The share of messages that arrive much later. */
     readonly straggling: number;
   };
-  /** Share of steps of a turn after which the disk takes time, and others come in between. */
+  /** The probability that a step of a turn waits for the disk, so that other events happen in between. */
   readonly slowDisk: number;
   /** Whether members sync in the background, as they do on slow disks, so that their turns overlap. */
   readonly backgroundSyncs?: boolean;
-  /** Share of elections after which the membership is changed at once, again and again. */
+  /** The share of elections that are followed immediately by several attempts to change the membership. */
   readonly eagerChanges: number;
-  /** Share of snapshot transfers that are overtaken by the log: another member leads meanwhile, which still has it. */
+  /**
+   * The share of snapshot transfers that the log overtakes, because a member that still has the entries becomes leader.
+   */
   readonly overtakenSnapshots: number;
-  /** Bytes of a snapshot that are asked for at once. */
+  /** The number of snapshot bytes per request. */
   readonly chunkBytes: number;
   readonly requestTimeoutMs: number;
   /** Share of turns that wait for more input. */
@@ -203,9 +226,12 @@ export interface Plan {
   readonly clients: number;
   readonly keys: number;
   readonly thinkMs: number;
-  /** Operations of all clients together. */
+  /** The limit on the operations of all clients together. */
   readonly operationsMax: number;
-  /** Priorities given to the controllers in turn; the healthy voter with the highest leads. Empty: no preference. */
+  /**
+   * Assigned to the controllers round-robin. The healthy voter with the highest priority leads. Empty for no
+   * preference.
+   */
   readonly priorities: readonly number[];
   /** When faults end. */
   readonly faultsMs: number;
@@ -228,7 +254,7 @@ export const profiles = [
 ] as const;
 export type Profile = (typeof profiles)[number];
 
-/** Which profile a seed has when none is asked for. */
+/** Returns the default profile of a seed. */
 export function profileOf(seed: number): Profile {
   const turn = [
     'mixed',
@@ -253,7 +279,7 @@ export function profileOf(seed: number): Profile {
 type Draw = (random: Random) => DistributiveOmit<Action, 'at'>;
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 
-/** The log is given its room in advance, so that the model alone may find none. */
+/** Draws a full disk. The log's space is preallocated, so sometimes only the model runs out of space. */
 function filling(random: Random): Filling {
   const forMs = random.between(50, 400);
   return { what: forMs % 3 === 0 ? 'model' : 'everything', forMs };
@@ -451,7 +477,7 @@ function drawRecovery(random: Random, faultsMs: number): Action {
 function drawOperation(random: Random, faultsMs: number): Action {
   return {
     type: 'operation',
-    // The first needs a leader that has heard of the others.
+    // Start late, because the first operation needs a leader that has received the statuses of the other members.
     at: random.between(Math.floor(faultsMs / 4), faultsMs),
     workflow: random.pick(simulatedWorkflows),
     nth: random.between(0, 7),
@@ -489,7 +515,7 @@ export const actionTypes: readonly string[] = [
   'overwrite',
 ];
 
-/** How often a kind comes when a schedule has it; the mean of how many of its actions there are. */
+/** For each profile, the mean number of actions of each kind in a schedule that has this kind. */
 const weights: Readonly<Record<Profile, Readonly<Partial<Record<Kind, number>>>>> = {
   mixed: {
     crash: 3,
@@ -650,7 +676,7 @@ const weights: Readonly<Record<Profile, Readonly<Partial<Record<Kind, number>>>>
   },
 };
 
-/** With nothing else that goes wrong: so it can be asked of the cluster that it mends this by itself. */
+/** Draws hung lanes. The schedule has no other faults, so the cluster can be required to recover without help. */
 function drawHungLanes(random: Random): Action[] {
   const hang = (at: number): Action => ({
     type: 'hung lane',
@@ -676,7 +702,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   const recovers = profile === 'recoveries';
   const operates = profile === 'operations';
   const rejoins = profile === 'rejoins';
-  // A recovery needs time: until no leader is heard, and until returning members have heard of it.
+  // A recovery needs extra time: for the survivors to miss the leader, and for returning members to learn of it.
   const faultsMs = random.between(300, 1_400) + (recovers || operates || rejoins ? 1_000 : 0);
   const tickMs = random.pick([10, 15, 20]);
   const voters = random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5]);
@@ -728,7 +754,7 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   if (recovers) for (let made = random.between(1, 2); made > 0; made -= 1) actions.push(drawRecovery(random, faultsMs));
   if (rejoins) {
     for (let made = random.between(1, 3); made > 0; made -= 1) actions.push(drawRejoin(random, faultsMs));
-    // A recovery from a disk that went back is another subject.
+    // These schedules do not combine a recovery with a disk that was rolled back or emptied.
     const losesPast = actions.some(({ type }) => type === 'set back' || type === 'empty disk');
     if (!losesPast && random.chance(rejoinRecoveriesShare)) actions.push(drawRecovery(random, faultsMs / 2));
   }
@@ -739,7 +765,8 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
     return { ...drawn, priorities, network, faultsMs: 4 * hungLaneMs, actions: drawHungLanes(random) };
   }
   actions.sort(byMoment);
-  // The others can elect a leader without the follower's entries only if it is a learner, or one of five voters.
+  // The other members can elect a leader without the follower's entries only if the follower is a learner, or one of
+  // five voters.
   if (profile === 'disks' && (voters === 5 || (voters >= 3 && drawn.learners > 0))) {
     const overwrite = drawOverwrite(random, faultsMs);
     return { ...drawn, priorities, faultsMs: overwrite.at + 2 * overwrite.forMs, actions: [...actions, overwrite] };
@@ -747,14 +774,16 @@ export function makePlan(seed: number, profile: Profile = profileOf(seed)): Plan
   return { ...drawn, priorities, actions };
 }
 
-/** Most members sleep between their deadlines, as in production; the others wake at every tick. */
+/**
+ * In most schedules, members sleep between their deadlines, as in production. In the others, they wake at every tick.
+ */
 function drawTiming(random: Random, tickMs: number, seed: number): MemberTiming {
   const [heartbeatTicks, electionTimeoutTicks] = [random.between(1, 2), random.between(4, 8)];
   const sleepTicksMax = seed % 7 < 2 ? 1 : Math.min(heartbeatTicks + 1, Math.floor(electionTimeoutTicks / 2));
   return { tickMs, heartbeatTicks, electionTimeoutTicks, sleepTicksMax };
 }
 
-/** It comes after the other faults, because it needs a leader, and then an election that nothing disturbs. */
+/** An overwrite comes after all other faults, because it needs a leader and then an undisturbed election. */
 function drawOverwrite(random: Random, faultsMs: number): Extract<Action, { type: 'overwrite' }> {
   return {
     type: 'overwrite',
@@ -772,7 +801,7 @@ function byMoment(a: Action, b: Action): number {
   return a.at - b.at;
 }
 
-/** Most schedules have those of production, which they never reach. */
+/** Occasionally lowers a limit. Most schedules keep the production limits, which they never reach. */
 function drawRareLimits(random: Random): Partial<RaftLimits> {
   return {
     ...(random.chance(0.3) && { tailBytesMax: random.pick([1, 300, 1_000]) }),
@@ -794,7 +823,7 @@ function drawActions(
   const intensity = random.pick([0.5, 1, 1, 2]);
   for (const kind of Object.keys(weight) as Kind[]) {
     const mean = (weight[kind] ?? 0) * intensity;
-    // In a swarm about half of the kinds are left out, and the others come twice as often.
+    // Swarm testing leaves out about half of the kinds, and draws the others twice as often.
     if (swarm && random.chance(0.55)) continue;
     const expected = swarm ? mean * 2 : mean;
     const howMany = Math.floor(expected * 2 * random.next() + random.next());

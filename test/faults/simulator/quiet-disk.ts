@@ -1,8 +1,8 @@
-/** The simulated disk with nothing wrong, for tests of a part that needs a storage and no simulation. */
+/** A simulated disk without faults, for tests of components that need a storage but no simulation. */
 import { seededRandom } from '../../support/random.js';
 import { type DiskSurroundings, SimulatedDisk, SimulatedStorage, SnapshotRegistry } from './disk.js';
 
-/** Members that send each other snapshots need one registry. */
+/** Shared by all disks, because members that exchange snapshots need the same registry. */
 const registry = new SnapshotRegistry();
 
 export const quietSurroundings: DiskSurroundings = {

@@ -1,7 +1,7 @@
 /**
- * The quorum is lost for good, as far as anybody knows: a majority of the voters is gone, and an operator goes on with a
- * survivor, by the production's own means (`node/server/start/recovery.ts`, or on its directory). Later the lost ones may come back
- * all the same, alone or as a majority that elects a leader, before or after they can hear of the new log.
+ * Simulates a loss of quorum that appears permanent. A majority of the voters is down, and an operator recovers a
+ * survivor with the production code, either online (`node/server/start/recovery.ts`) or on its data directory. The lost
+ * voters may still return, alone or as a majority that elects a leader, and may at first be cut off from the new log.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/recovery.js';
@@ -25,17 +25,20 @@ interface Running {
 
 /** A recovery's effects on the world, besides the request itself. */
 export interface Hands {
-  /** No message passes between the two for so long. */
+  /** Cuts all links between the two groups for `forMs`. */
   cut(one: readonly SimulatedController[], other: readonly SimulatedController[], forMs: number): void;
-  /** A blank controller is joined to who leads. */
+  /** Asks the current leader to add a blank controller. */
   join(): void;
-  /** A new log has begun, which ends the operations of the old one. */
+  /** Called when a new log has begun, which ends the operations of the old log. */
   begun(): void;
 }
 
 const pollMs = 30;
 const attemptsMax = 40;
-/** Refusals that an operator reads, and tries again, perhaps elsewhere. A disk that fails or is full is one. */
+/**
+ * Expected errors, after which an operator tries again, perhaps on another survivor. They include failed and full
+ * disks.
+ */
 const refusals = new Set<string>([
   'quorum-present',
   'recovery-running',
@@ -52,7 +55,7 @@ export class Recoveries {
   readonly #world: World;
   readonly #hands: Hands;
   #running: Running | undefined;
-  /** Lost, and not to come back. */
+  /** The lost controllers that never return. */
   readonly #forGood = new Set<SimulatedController>();
 
   constructor(world: World, hands: Hands) {
@@ -67,7 +70,7 @@ export class Recoveries {
     if (this.#running !== undefined || voters.length < 2) return;
     const members = (ids: readonly NodeId[]) => ids.flatMap((id) => world.byId.get(id) ?? []).filter(isWhole);
     const turned = [...voters.slice(action.nth % voters.length), ...voters.slice(0, action.nth % voters.length)];
-    // As many stay as are too few to decide.
+    // The survivors must be fewer than a quorum.
     const stay = Math.min(action.survivors, Math.floor(voters.length / 2));
     // A member that was just added may hold nothing yet.
     const survivors = members(turned.slice(0, stay)).filter(({ disk }) => disk.model.meta() !== undefined);
@@ -94,7 +97,7 @@ export class Recoveries {
     if (running === undefined || world.violation !== undefined || !world.isFaulty) return;
     world.queue.schedule(pollMs, () => this.#goOn());
     const { attempt } = running;
-    // The survivor's process has ended; the next one may be asked.
+    // The process that was asked has ended, so another attempt may begin.
     if (attempt !== undefined && attempt.on.processNumber !== attempt.process) running.attempt = undefined;
     if (running.attempt !== undefined) return;
     running.attemptsLeft -= 1;
@@ -112,7 +115,10 @@ export class Recoveries {
     }
   }
 
-  /** By what the survivors say of themselves; sometimes with another one than is recommended. */
+  /**
+   * Chooses a survivor from the survivors' statuses, and asks it to recover. The choice is not always the recommended
+   * one.
+   */
   #recoverOnline(running: Running): void {
     const { action, survivors } = running;
     const up = survivors.filter((each) => each.office !== undefined && !each.isPaused);
@@ -131,7 +137,7 @@ export class Recoveries {
     });
   }
 
-  /** The survivor is stopped first: the directory is asked, and nobody else. */
+  /** Stops a survivor, and recovers its data directory without contacting any other controller. */
   #recoverOffline(running: Running): void {
     const { survivors, action } = running;
     const chosen = survivors[action.nth % survivors.length];
@@ -160,7 +166,7 @@ export class Recoveries {
     const settled = (error: unknown): void => {
       isSettled = true;
       if (running.attempt?.on === chosen) running.attempt = undefined;
-      // A survivor that dies meanwhile does not answer.
+      // A power failure is no refusal: the survivor died without answering.
       if (error === null || error instanceof PowerLoss) return;
       const { code, message } = toQuorateError(error);
       this.#world.cover(`recovery: refused, ${code}`);
@@ -204,12 +210,15 @@ export class Recoveries {
   }
 }
 
-/** The mark is synced at once, so a kill can leave it without the removal in the model. */
+/**
+ * Whether the disk records the controller's removal. The removal mark is synced at once, so after a kill it can exist
+ * although the model lacks the removal.
+ */
 function knowsOfRemoval({ id, disk }: SimulatedController): boolean {
   return disk.removed !== null || disk.model.meta()?.configuration.removed.includes(id) === true;
 }
 
-/** Whether the controller has a sound disk, and belongs to the log that counts. */
+/** Whether the controller has an intact disk, and belongs to the current log. */
 function isWhole({ standing, isLeftBehind }: SimulatedController): boolean {
   return standing !== 'refused' && !isLeftBehind;
 }

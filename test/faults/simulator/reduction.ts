@@ -4,20 +4,20 @@ import { simulate } from './simulation.js';
 
 /** The parts of a plan that are left out. `--reduce` takes this as JSON. */
 export interface Reduction {
-  /** Places of the actions that are kept; absent: all. */
+  /** The indexes of the actions to keep. If undefined, all are kept. */
   readonly actions?: readonly number[];
   readonly operationsMax?: number;
   readonly clients?: number;
   readonly keys?: number;
   readonly learners?: number;
   readonly faultsMs?: number;
-  /** A network that only delays. */
+  /** Turns off all network faults except delays. */
   readonly quietNetwork?: boolean;
   readonly quickDisks?: boolean;
   readonly noCompaction?: boolean;
 }
 
-/** Schedules that are tried. */
+/** The maximum number of schedules that one minimisation runs. */
 const attemptsMax = 300;
 
 export function reduce(plan: Plan, reduction: Reduction): Plan {

@@ -1,7 +1,7 @@
 /**
- * An operator removes a member, and joins a blank directory under its id. The old directory lives on as a machine of its own
- * with the same id, and receives every message for that id. Production ends such a process when it hears the
- * status of the new one; here it keeps running, so that the Raft core alone has to keep it harmless.
+ * An operator removes a member, and joins a blank directory under its id. The old directory keeps running as a separate
+ * machine, and receives every message for that id. In production, such a process exits when it sees the status of the
+ * new one. Here it does not, so that the Raft core alone must prevent it from doing harm.
  */
 import type { ConfChange, Configuration, MembershipChangeType, NodeId } from '../../../node/raft/index.js';
 import { generationIn, isRemovedBy } from './checker.js';
@@ -13,10 +13,10 @@ type RejoinAction = Extract<Action, { type: 'rejoin' }>;
 
 export interface Hands {
   lasting(forMs: number, undo: () => void): void;
-  /** Returns how to mend the links. */
+  /** Cuts all links between the two groups. Returns a function that restores them. */
   cutBetween(one: readonly SimulatedController[], other: readonly SimulatedController[]): () => void;
   propose(leader: SimulatedController, change: ConfChange): void;
-  /** Whether no disk is spoilt, so that the cluster can spare a voter. */
+  /** Whether no disk is damaged, so that the cluster can spare a voter. */
   isHealthy(): boolean;
 }
 
@@ -59,7 +59,9 @@ export class Rejoins {
     this.#hands.lasting(awayMs, this.#hands.cutBetween(apart, others));
   }
 
-  /** Asks the leader for whichever change comes next, again and again, because any of them may be lost. */
+  /**
+   * Asks the leader for the next membership change. Repeats until the rejoin is done, because any proposal may be lost.
+   */
   #step(old: SimulatedController, action: RejoinAction): void {
     const world = this.#world;
     const leader = world.leader();
@@ -103,7 +105,7 @@ export class Rejoins {
     const generation = generationIn(configuration, old.id) + 1;
     const newest = world.byId.get(old.id);
     if (newest !== undefined && newest.log === leader.log && newest.generation >= generation) return true;
-    // Production starts no second blank controller with one id, so the operator stops one that waited for an earlier log.
+    // Production does not start two blank controllers with one id, so stop one that was waiting to join an earlier log.
     if (newest !== undefined && newest.log !== leader.log && newest.disk.model.meta() === undefined) {
       newest.crash('kill');
       newest.standing = 'refused';

@@ -1,7 +1,7 @@
 /**
- * Restores of the model while faults happen. A snapshot is taken, becomes older, is staged on a majority of the voters at
- * least, and a committed entry puts it in the place of the present model: on all members, or on none. The production
- * workflow (checks, pausing writes, records) is reduced to the entries that the state machine needs.
+ * Restores the model while faults happen. A snapshot is taken, and is later staged on at least a majority of the
+ * voters. A committed entry then replaces the model with it, on all members or on none. The production workflow
+ * (checks, pausing writes, records) is reduced to the entries that the state machine needs.
  */
 import type { Operation } from '../../../messaging/index.js';
 import {
@@ -23,10 +23,10 @@ import type { World } from './world.js';
 
 type RestoreAction = Extract<Action, { type: 'restore' }>;
 
-/** A restore and its outcome, for the history that is judged at the end. */
+/** A restore and its outcome, for the linearizability check at the end. */
 export interface RestoreRecord {
   readonly timelineId: string;
-  /** Which it was proposed on. */
+  /** The log on which the restore was proposed. */
   readonly log: Log;
   readonly states: ReadonlyMap<string, EntityState>;
   readonly proposedAt: number;
@@ -74,12 +74,12 @@ export class Restores {
     });
   }
 
-  /** The faults are over, so a restore that was begun now succeeds or fails. */
+  /** Called when the faults end. A running restore is then closed as done or failed. */
   end(): void {
     this.#isOver = true;
   }
 
-  /** A recovery ends what ran on the log before it. */
+  /** Abandons the running restore, because a recovery has replaced its log. */
   giveUp(): void {
     this.#running = undefined;
   }
@@ -98,7 +98,7 @@ export class Restores {
     if (votersOutgoing.length > 0 || pendingChangeIndex > applied) return;
     const deciding = holders.filter((each) => isVoterIn(before.configuration, each));
     if (2 * deciding.length <= voters.length) return;
-    // A remaining member must hold an intact file, because a removed member's copy is of no use.
+    // Corrupt a copy only if more than two voters hold the file. An intact copy must remain after a member is removed.
     const rotten = action.rots && deciding.length > 2 ? holders[action.nth % holders.length] : undefined;
     for (const each of holders) {
       const copy = Uint8Array.from(bytes);
@@ -119,7 +119,7 @@ export class Restores {
     this.#goOn();
   }
 
-  /** Takes the next step on the present leader, by the state in that leader's model. */
+  /** Proposes the next step of the restore to the current leader, based on the state in that leader's model. */
   #goOn(): void {
     const world = this.#world;
     const running = this.#running;
@@ -136,7 +136,7 @@ export class Restores {
       return;
     }
     running.attemptsLeft -= 1;
-    // The leader that staged it may have been deposed without knowing it, and its voters replaced since.
+    // The leader that staged the file may already have been deposed, and the voters may have changed since.
     const { pendingChangeIndex = 0, applied = 0 } = leader.member?.status() ?? {};
     const isSettled = pendingChangeIndex <= applied;
     const givesUp = this.#isOver || running.attemptsLeft <= 0 || (isSettled && !this.#isHeldByMajority(leader, file));
@@ -158,7 +158,7 @@ export class Restores {
         later();
       }),
     );
-    // A leader that dies answers nobody.
+    // A leader that crashes never calls back, so poll for the crash.
     const asked = leader.incarnation;
     const watch = (): void => {
       if (this.#running === running && leader.incarnation !== asked) later();
@@ -202,12 +202,12 @@ export class Restores {
   }
 }
 
-/** An earlier directory of an id that was joined again is no voter, although its id is. */
+/** Whether the controller is a voter. The old directory of a readmitted id is not, although its id is listed. */
 function isVoterIn(configuration: Configuration, controller: SimulatedController): boolean {
   return configuration.voters.includes(controller.id) && !isRemovedBy(configuration, controller);
 }
 
-/** As far as the state machine looks at it. */
+/** Builds the record of a restore operation. Only the fields that the state machine reads are meaningful. */
 function operationOf(id: string, file: SnapshotFile, pauses: boolean): Operation {
   const step = (name: string, state: 'pending' | 'running' | 'done') => ({
     step: name,

@@ -1,4 +1,4 @@
-/** Runs many schedules on several cores, and adds up what came of them. */
+/** Runs many schedules on several cores, and adds up their results. */
 import { Worker } from 'node:worker_threads';
 import type { World } from './core.js';
 import { addCoverage, type Coverage } from './coverage.js';
@@ -9,9 +9,9 @@ export interface RunOptions {
   readonly seeds: number;
   readonly jobs: number;
   readonly profile?: World;
-  /** The run ends with so many failures. */
+  /** The run ends after this many failures. */
   readonly failuresMax: number;
-  /** The run ends, unfinished, after this time. */
+  /** The run ends after this time, even if seeds remain. */
   readonly timeMaxMs?: number;
   readonly onProgress?: (summary: Summary) => void;
 }
@@ -34,11 +34,14 @@ export interface Summary {
   readonly failures: readonly Failure[];
 }
 
-/** Seeds that are handed to a worker at once. */
+/** The number of seeds that a worker receives at once. */
 const rangeSizeOf = (profile: World | undefined): number => (profile === 'fleet' ? 5 : 50);
-/** A schedule takes milliseconds of processor time; one that takes so much does not come back. */
+/** A schedule that uses this much CPU time is considered stuck in a loop. A normal one takes milliseconds. */
 const hangCpuMs = 60_000;
-/** A schedule that hangs uses no CPU time. The limit is high, because a run at low priority may wait for minutes. */
+/**
+ * The wall-clock limit, for a schedule that hangs without using CPU time. It is high because a run at low priority may
+ * wait for minutes.
+ */
 const hangMs = 900_000;
 const lookEveryMs = 1_000;
 

@@ -1,4 +1,4 @@
-/** Runs one plan from beginning to end: faults, then peace, then the questions that can only be asked at the end. */
+/** Runs one plan: injects its faults, waits for the cluster to converge, and then runs the final checks. */
 import { byCodeUnit, modelHash } from '../../../node/model/index.js';
 import { forBothBuilds } from './builds.js';
 import { isRemovedBy, type Violation } from './checker.js';
@@ -20,15 +20,18 @@ export interface Outcome {
   readonly operations: number;
 }
 
-/** Once faults have ended, everybody agrees within so many of the longest election timeouts. */
+/** After the last fault, all members must converge within this many maximum election timeouts. */
 const convergenceTimeouts = 40;
 const convergenceMinMs = 2_000;
-/** Or so many times as long, while members still apply what they lack. */
+/** While members are still making progress, the wait may be extended to this many times as long. */
 const slowestTimeouts = 4;
 const stepMs = 40;
-/** The longest that an operation waits for a single thing, a few times over. */
+/** The limit on the wait in schedules with operations: a few times the longest single wait of an operation. */
 const operationsMaxMs = 200_000;
-/** Hashing whole models is dear; a share of the schedules is enough, for outcomes are compared in all. */
+/**
+ * The share of schedules that compare full hashes of the models. Hashing is expensive, and every schedule compares the
+ * outcomes of entries anyway.
+ */
 const hashedShare = 0.1;
 const searchStepsMax = 50_000;
 
@@ -56,7 +59,7 @@ export async function simulate(given: Plan, options: WorldOptions = {}): Promise
   };
 }
 
-/** Whether all came to stand at the same place; false only where too much was lost for that to be promised. */
+/** Waits until all members have converged. Returns false after a violation, or if a majority is lost permanently. */
 async function converge(world: World, faults: Faults): Promise<boolean> {
   const { tickMs, electionTimeoutTicks } = world.plan.timing;
   const timeoutMs = Math.max(convergenceMinMs, convergenceTimeouts * 2 * tickMs * electionTimeoutTicks);
@@ -70,7 +73,7 @@ async function converge(world: World, faults: Faults): Promise<boolean> {
     await world.run(world.queue.now + stepMs);
     reason = unfinished(world, faults);
     if (reason === undefined && !isProbed) {
-      // Now that all is well, a write and a read go through.
+      // The cluster has settled, so a write and a read must succeed.
       isProbed = true;
       probe?.request('final', { type: 'create', value: world.nextValue() }, () => undefined);
       probe?.request('final', { type: 'get' }, () => undefined);
@@ -116,7 +119,8 @@ function unfinished(world: World, faults: Faults): string | undefined {
   for (const each of world.controllers) {
     if (each.incarnation === undefined || each.knowsRemoved || !isRemovedBy(configuration, each)) continue;
     const known = each.disk.model.meta()?.configuration;
-    // Only who was a voter, and may still hope to lead, speaks and so is told.
+    // A removed member learns of its removal only by sending a message, which only a former voter does when it
+    // campaigns.
     if (
       known?.voters.includes(each.id) &&
       known.voters.some((id) => id !== each.id && configuration.voters.includes(id))
@@ -143,7 +147,10 @@ function isWell({ byId }: World, id: string): boolean {
   return controller?.incarnation !== undefined && !isSpoilt(controller);
 }
 
-/** Disks were spoilt, and nobody who is left has a majority by what it knows of the membership: no liveness is promised then. */
+/**
+ * Whether disks are damaged, and no running member has a running majority in its own configuration. Liveness is not
+ * guaranteed then.
+ */
 function isHopeless({ controllers, byId }: World): boolean {
   const runs = (id: string) => byId.get(id)?.incarnation !== undefined;
   const hasMajority = (voters: readonly string[]) =>
@@ -156,7 +163,7 @@ function isHopeless({ controllers, byId }: World): boolean {
   return controllers.some(isSpoilt) && !controllers.some(mayLead);
 }
 
-/** Judges each log by its members' answers and final models. */
+/** Runs the final checks on the models, and on the history of each log. Returns the operations of all histories. */
 function judge(world: World, agree: boolean, restores: readonly RestoreRecord[]): readonly EntityOperation[] {
   if (agree) {
     checkModels(world);
@@ -185,7 +192,7 @@ function checkLinearizability(world: World, history: readonly EntityOperation[],
   );
 }
 
-/** A log that begins by recovery begins with what the survivor held. */
+/** Expresses the survivor's state at a recovery as restore operations, with which the new log's history begins. */
 function statesAt({ states, at, by }: Recovery): EntityOperation[] {
   return [...states].map(([key, state]) => ({
     key,
@@ -198,8 +205,8 @@ function statesAt({ states, at, by }: Recovery): EntityOperation[] {
 }
 
 /**
- * The new log must begin with the old log's writes that the survivor held. Reads of the old log are left out, because they
- * may have seen lost writes.
+ * Checks that the new log's initial state results from the old log's writes that the survivor held. Reads of the old
+ * log are left out, because they may have seen lost writes.
  */
 function checkBridge(
   world: World,
@@ -209,7 +216,7 @@ function checkBridge(
   const before: readonly EntityOperation[] = parent.begun === undefined ? [] : statesAt(parent.begun);
   const kept = world.clients.flatMap((each) => each.historyIn(parent, inherited));
   const restored = restores.filter(({ log }) => log === parent).flatMap(historyOf);
-  // Whether the survivor had come to a restore, nobody says.
+  // It is unknown whether the survivor had reached a restore, so each restore gets an unknown outcome.
   const maybeRestored = restored.map((each) => ({ ...each, output: undefined, returnedAt: undefined }));
   const seen = [...states].map(([key, state]): EntityOperation => {
     const output = state === null ? ({ type: 'absent' } as const) : ({ type: 'entity', ...state } as const);
@@ -218,7 +225,7 @@ function checkBridge(
   checkLinearizability(world, [...before, ...kept, ...maybeRestored, ...seen], 'history up to a recovery');
 }
 
-/** A restore does to each key what it does; whether it was applied anywhere is known. */
+/** Expresses a restore as one operation per key. The outcome is unknown if no member has applied the restore. */
 function historyOf({ timelineId, states, proposedAt, appliedAt }: RestoreRecord): EntityOperation[] {
   return [...states].map(([key, state]) => ({
     key,
@@ -269,7 +276,7 @@ function quickDigest({ disk: { model } }: SimulatedController): string {
   return parts.join('\n');
 }
 
-/** Every write that a client was told of is in every member's model, unless a restore or a recovery has taken it back. */
+/** Checks that every acknowledged write is in every member's model, unless a restore or a recovery has undone it. */
 function checkAcknowledged(world: World): void {
   const { log } = world;
   const { takenBack, requests } = log.checker;

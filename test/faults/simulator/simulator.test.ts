@@ -13,9 +13,9 @@ import { minimise, reduce } from './reduction.js';
 import { runSchedules } from './runner.js';
 import { simulate } from './simulation.js';
 
-/** The seeds of a day are not those of the next; the log names them. */
+/** Each run uses new seeds, and logs them. */
 const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
-/** The rarest state below is reached by one schedule in 25, so this many miss it once in 200,000 runs. */
+/** One schedule in 25 reaches the rarest state listed below, so this many schedules miss it once in 200,000 runs. */
 const schedules = 300;
 
 test.serial('schedules from fresh seeds end well, and reach what they are made to reach', async (t) => {

@@ -1,4 +1,4 @@
-/** One core's share of the schedules. */
+/** A worker thread that runs ranges of seeds for `runner.ts`. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { simulateCore, type World } from './core.js';
 import { addCoverage, type Coverage } from './coverage.js';
@@ -23,13 +23,13 @@ export interface Report {
   readonly failures: readonly Failure[];
 }
 
-// Refusals are errors, and there are many: nobody reads where they were made.
+// Refusals create many errors, and their stack traces are never read.
 Error.stackTraceLimit = 0;
 const { currentSeed } = workerData as { readonly currentSeed: Float64Array };
 
 async function runOne(seed: number, profile: World | undefined): Promise<Outcome> {
   if (profile === 'core') return simulateCore(seed);
-  // Only this world loads whole controllers.
+  // Imported lazily, because only this profile needs the code of whole controllers.
   if (profile === 'fleet') return (await import('./fleet/index.js')).simulateFleet(seed);
   return simulate(makePlan(seed, profile));
 }

@@ -1,4 +1,4 @@
-/** One world, from one plan: time, network, controllers, clients, and who watches them. */
+/** The simulated world of one plan: time, network, controllers, clients and checkers. */
 import { promiseHooks } from 'node:v8';
 import type { ModelMeta, ModelStore } from '../../../node/model/index.js';
 import { initialConfiguration, type NodeId, type Term } from '../../../node/raft/index.js';
@@ -16,13 +16,15 @@ import type { Plan } from './plan.js';
 
 export const timeline = { id: 'simulated-timeline', epoch: 1 };
 
-/** No schedule needs so many; one that does goes round in circles. */
+/** A schedule that exceeds this many events is considered stuck in a loop. */
 const eventsMax = 300_000;
 
-/** Operations of clients that are begun after the last fault. */
+/** The maximum number of client operations that begin after the last fault. */
 const lastOperations = 6;
 
-/** A promise was made or settled. Its callbacks run before the next event, as in a real process. */
+/**
+ * Set when a promise is created or settled. Its callbacks must then run before the next event, as in a real process.
+ */
 let promiseTouched = false;
 const touch = (): void => {
   promiseTouched = true;
@@ -36,7 +38,7 @@ interface OpenPromise {
 }
 
 export interface WorldOptions {
-  /** Called with each line of what happens. */
+  /** Called with each line of the trace. */
   readonly onTrace?: (line: string) => void;
 }
 
@@ -56,21 +58,23 @@ export class World {
   /** The priorities of all controllers, including those added later. */
   readonly priorities = new Map<NodeId, number>();
   readonly trace: ((line: () => string) => void) | undefined;
-  /** Faults may still happen. */
+  /** Whether faults may still happen. */
   isFaulty = true;
   onElected: (() => void) | undefined;
   onRestored: ((timelineId: string) => void) | undefined;
-  /** The record of an operation was written, in this term, and this model is the first that holds it. */
+  /**
+   * Called when `model` is the first to apply an entry that writes an operation's record. `term` is the entry's term.
+   */
   onOperation: ((model: ModelStore, term: Term) => void) | undefined;
   onRecovered: ((by: SimulatedController) => void) | undefined;
   violation: Violation | undefined;
-  /** Controllers tell each other their status: only where there are recoveries or operations, for all else needs none. */
+  /** Whether controllers publish their status. Only schedules with recoveries or operations need it. */
   readonly hasStatuses: boolean;
   readonly hasOperations: boolean;
-  /** One is under way after the last fault. */
+  /** Whether an operation is still running after the last fault. */
   isOperating = false;
   onFetch: ((fetcher: SimulatedController) => void) | undefined;
-  /** Whose event it is that is being carried out. */
+  /** The controller whose event is running. */
   active: SimulatedController | undefined;
   readonly #soon: (() => void)[] = [];
   readonly #open = new Set<OpenPromise>();
@@ -133,7 +137,7 @@ export class World {
     return new Checker(surroundings, epoch);
   }
 
-  /** The newest: that the cluster goes on with. */
+  /** The current log, which is the newest one. */
   get log(): Log {
     return this.logs.at(-1) as Log;
   }
@@ -142,7 +146,7 @@ export class World {
     return this.log.checker;
   }
 
-  /** A survivor has gone on alone, and nothing of it is to be taken back any more. */
+  /** Called when a survivor has committed a recovery. Begins the new log. */
   recovered(by: SimulatedController, meta: ModelMeta, model: ModelStore, before: LogBefore): void {
     const parent = this.logs.find(({ timeline: { id } }) => id === before.meta.logTimeline.id) ?? this.log;
     this.logs.push(
@@ -159,7 +163,7 @@ export class World {
     this.onRecovered?.(by);
   }
 
-  /** A new machine, blank, by default with a new id; undefined when there are too many. */
+  /** Adds a blank controller, by default with a new id. Returns undefined if there are too many controllers. */
   addController(id = `n${this.controllers.length + 1}`, generation = 0): SimulatedController | undefined {
     const place = this.controllers.length;
     if (place >= placesMax) return undefined;
@@ -181,7 +185,9 @@ export class World {
     return this.controllers.filter((each) => each.id === id);
   }
 
-  /** The one with the latest term, if several think that they lead; of the newest log that is led. */
+  /**
+   * Returns the leader. If several members believe that they lead, prefers the newest log, and then the latest term.
+   */
   leader(): SimulatedController | undefined {
     let found: SimulatedController | undefined;
     for (const each of this.controllers) {
@@ -215,7 +221,7 @@ export class World {
     return true;
   }
 
-  /** Clients come to their end soon. */
+  /** Limits the remaining client operations to `lastOperations`. */
   finishOperations(): void {
     this.#operationsLeft = Math.min(this.#operationsLeft, lastOperations);
   }
@@ -240,7 +246,10 @@ export class World {
     return this.#value;
   }
 
-  /** A member must answer each request once, in the incarnation in which it was asked. */
+  /**
+   * Tracks a request, which the member must answer exactly once unless its incarnation ends. `ask` sends the request,
+   * and calls `kept` when it is answered.
+   */
   promise(controller: SimulatedController, ask: (kept: () => void) => void): void {
     const open: OpenPromise = { controller, incarnation: controller.incarnation?.number ?? 0, since: this.queue.now };
     let isKept = false;
@@ -259,7 +268,7 @@ export class World {
     return undefined;
   }
 
-  /** Runs until `until`, or until something is wrong. */
+  /** Runs events until the time `until`, or until a check fails. */
   async run(until: number): Promise<void> {
     while (this.queue.nextAt <= until && this.violation === undefined) {
       this.active = undefined;
@@ -296,7 +305,7 @@ export class World {
   }
 }
 
-/** All of them, however long the chain: the event loop turns only when none is left. */
+/** Resolves when all microtasks have run, including chained ones, because only then does the event loop continue. */
 function microtasksDone(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

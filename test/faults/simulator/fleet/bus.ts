@@ -1,6 +1,7 @@
 /**
- * A NATS server in virtual time, and the part of the client library that controllers, routers and clients use. Each connection
- * delivers in order, with a random delay. A connection that is cut loses what is under way, and says so to its user.
+ * A NATS server in virtual time, and the part of the client library that controllers, routers and clients use. Each
+ * connection delivers in order, with a random delay. A connection that is cut loses the messages in flight, and emits a
+ * disconnect status.
  */
 import { EventEmitter, on } from 'node:events';
 import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/connection.js';
@@ -53,7 +54,7 @@ export class Bus {
     return new BusConnection(this, options);
   }
 
-  /** Returns whether anybody was subscribed. */
+  /** Delivers a message to its subscribers. Returns whether there were any. */
   route(from: BusConnection, subject: string, data: Uint8Array, reply: string | undefined): boolean {
     const tokens = subject.split('.');
     const matching: Interest[] = [];
@@ -86,7 +87,7 @@ export class BusConnection {
     host: 'localhost',
     port: 4222,
   };
-  /** Changes the text of incoming messages, as a fault of the receiving program would. */
+  /** Alters the text of incoming messages, to simulate a bug in the receiving program. */
   garble: ((text: string) => string) | undefined;
   readonly #bus: Bus;
   readonly #options: BusConnectionOptions;
@@ -94,7 +95,7 @@ export class BusConnection {
   readonly #statuses = new EventEmitter().setMaxListeners(0);
   readonly #flushes = new Set<(error: Error) => void>();
   readonly #arrivals = { up: 0, down: 0 };
-  /** Counts the interruptions, which lose all that is under way. */
+  /** Counts disconnects and reconnects. A message is lost if the count changes while it is in flight. */
   #cuts = 0;
   #isUp = true;
   #isClosed = false;
@@ -144,7 +145,7 @@ export class BusConnection {
     if (!this.#isUp) return;
     const { time, random } = this.#bus;
     const cuts = this.#cuts;
-    // Strictly later than the message before it, whatever the rounding of the delay.
+    // Each message arrives strictly later than the previous one, even if the delay is rounded.
     const at = Math.max(this.#arrivals[way] + 1e-6, time.now + random.next() * delayMaxMs);
     this.#arrivals[way] = at;
     const unlessCut = (): void => (this.#cuts === cuts ? arrive() : undefined);
@@ -240,7 +241,7 @@ export class BusConnection {
     this.#isClosed = true;
   }
 
-  /** Only the library's own decision to give up would resolve this. */
+  /** Never resolves. The real promise resolves when the library gives up reconnecting, which is not simulated. */
   closed(): Promise<void> {
     return new Promise(() => undefined);
   }

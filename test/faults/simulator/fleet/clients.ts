@@ -21,7 +21,7 @@ export function draftOf(id: string) {
 export class Clients {
   /** Entities that must exist, each with the request id that created it. */
   acknowledged = new Map<string, string>();
-  /** Entities whose request ids a restore has made the cluster forget. */
+  /** Entities whose request ids the cluster has forgotten because of a restore. */
   forgotten = new Set<string>();
   requests = 0;
   readonly api: ApiClient;
@@ -58,7 +58,7 @@ export class Clients {
     this.acknowledged.set(id, requestId);
   }
 
-  /** Reads the history in small pages, across all timelines. */
+  /** Reads the history in small pages across all timelines, and checks that it contains every acknowledged write. */
   async checkHistory(): Promise<void> {
     const expected = new Set([...this.acknowledged.keys()].filter((id) => !this.forgotten.has(id)));
     for (let before: number | null | undefined; before !== null; ) {
@@ -69,7 +69,10 @@ export class Clients {
     if (expected.size > 0) this.#site.violate('history lost', `it lacks ${[...expected].join(', ')}`);
   }
 
-  /** Reads an acknowledged entity, and sends the request that created it again. Any failure but a wrong answer is ignored. */
+  /**
+   * Reads an acknowledged entity, and repeats the request that created it. Only a wrong answer is a violation; other
+   * errors are ignored.
+   */
   async checkOne(timeoutMs: number): Promise<void> {
     const { random, violate } = this.#site;
     if (this.acknowledged.size === 0) return;

@@ -1,4 +1,6 @@
-/** Things that happen to a fleet. Each episode begins on a settled fleet, which must settle again afterwards. */
+/**
+ * The scenarios that a fleet goes through. Each episode begins on a settled fleet, which must settle again afterwards.
+ */
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
@@ -26,7 +28,9 @@ export const founding: Episode = async (fleet) => {
   if (fleet.site.random.chance(0.2)) await founderReturnsLate(fleet);
 };
 
-/** A founder is away from the moment in which it holds the plan, and returns to find only an emptied member. */
+/**
+ * A founder is cut off as soon as it has stored the founding plan. When it returns, only an emptied member is running.
+ */
 const founderReturnsLate: Episode = async (fleet) => {
   const [first, emptied, late] = fleet.members;
   await fleet.until(() => (late.model?.meta() === undefined ? 'no plan' : undefined), 1);
@@ -57,7 +61,7 @@ const faults: Episode = async (fleet) => {
   }
 };
 
-/** All members go back to older copies, perhaps twice in a row. */
+/** All members are restored from older copies, sometimes twice in a row. */
 const clusterFromCopies: Episode = async (fleet) => {
   const { clients, site, members } = fleet;
   const isSecondLoss = members[0].model?.meta()?.lostHistory !== undefined;
@@ -90,9 +94,12 @@ const volumesNotMounted: Episode = async (fleet) => {
   for (const machine of fleet.members) machine.mount();
 };
 
-/** Blank machines with the founders' command have heard the cluster, which is then silent for a while. */
+/**
+ * Blank machines started with `--bootstrap-expect` hear the cluster, which is then down for a while. They must not
+ * found another cluster.
+ */
 const sparesWait: Episode = async (fleet) => {
-  // A router would be a sign of its own.
+  // Stop the routers, because they would be separate evidence that a cluster exists.
   await fleet.stopRouters();
   fleet.startAll(fleet.spares);
   await fleet.wait(2, 3);
@@ -101,7 +108,10 @@ const sparesWait: Episode = async (fleet) => {
   await fleet.killAll(fleet.spares);
 };
 
-/** An operator begins another cluster on one machine, which even reaches a higher epoch. Then the first one returns. */
+/**
+ * An operator bootstraps another cluster on one machine, and that cluster reaches a higher epoch. Then the first
+ * cluster returns.
+ */
 const impostor: Episode = async (fleet) => {
   const [machine] = fleet.shuffled();
   await fleet.until(() => (machine.facts?.status.backup?.last ? undefined : 'no backup was written'));
@@ -122,7 +132,9 @@ const impostor: Episode = async (fleet) => {
   machine.mount();
 };
 
-/** All data is lost, and an operator begins anew and adopts the routers, which may have been stopped meanwhile. */
+/**
+ * All data is lost. An operator bootstraps a new cluster and adopts the routers, which may have been stopped meanwhile.
+ */
 const beginAnew: Episode = async (fleet) => {
   const { clients, site } = fleet;
   if (site.random.chance(0.5)) {
@@ -144,7 +156,7 @@ const beginAnew: Episode = async (fleet) => {
   await fleet.run({ workflow: 'adopt' });
 };
 
-/** One router claims changes that never were, or other contents. */
+/** One router reports changes that never happened, or a wrong hash of its entities. */
 const faultyRouter: Episode = async (fleet) => {
   const { random, bus } = fleet.site;
   const held = fleet.routers[0]?.position;
@@ -162,7 +174,7 @@ const faultyRouter: Episode = async (fleet) => {
     counters: {},
     report: { position, entitiesSha256: '0'.repeat(64) },
   };
-  // Together with copied directories, one router is evidence enough.
+  // If most members run on copied directories, one router is enough evidence for a new timeline.
   if (fleet.members.filter(({ facts }) => facts?.status.copied).length > 1) fleet.allow('timeline');
   const connection = bus.connect({ owner: undefined, inbox: 'faulty' });
   const subject = subjectsOf(clusterName).routerRequest('faulty', 'heartbeat');
@@ -181,7 +193,7 @@ const routerDiffers: Episode = async (fleet) => {
   await fleet.clients.write();
   await fleet.wait(1, 2);
   router.setFaulty(false);
-  // A leader that has found a router's contents equal compares them again only after ten minutes.
+  // Force a new election, because a leader that has found a router's contents equal waits ten minutes to compare again.
   await fleet.killAll();
 };
 
@@ -203,7 +215,9 @@ const restore: Episode = async (fleet) => {
   await fleet.run({ workflow: 'restore', sha256, sizeBytes, name });
 };
 
-/** To a standalone controller and back, under writes. The other machines join again under their removed ids. */
+/**
+ * Migrates to a standalone controller and back while clients write. The other machines rejoin under their removed ids.
+ */
 const migration: Episode = async (fleet) => {
   const [stays, ...others] = fleet.shuffled();
   fleet.clients.start();

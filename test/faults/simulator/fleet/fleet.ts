@@ -7,10 +7,10 @@ import { Machine } from './machine.js';
 import { SimulatedRouter } from './router.js';
 import type { Site } from './site.js';
 
-/** What only an operator, or a real loss of history, may bring about. */
+/** A new cluster or timeline, which only an operator or a real loss of history may cause. */
 export type Change = 'cluster' | 'timeline';
 
-/** Something that happens to a fleet. It begins on a settled fleet, which must settle again afterwards. */
+/** A scenario that begins on a settled fleet. The fleet must settle again afterwards. */
 export type Episode = (fleet: Fleet) => Promise<void>;
 
 const lookEveryMs = 250;
@@ -41,12 +41,14 @@ export class Fleet {
     );
   }
 
-  /** Lets one more of each appear. A new cluster has a timeline of its own. */
+  /**
+   * Allows one more new cluster or timeline for each argument. A new cluster also needs a new timeline to be allowed.
+   */
   allow(...changes: readonly Change[]): void {
     for (const change of changes) this.#allowed[change] += 1;
   }
 
-  /** Checks for ever that no cluster or timeline begins on a guess. */
+  /** Checks continuously that no cluster or timeline begins unless an episode has allowed it. */
   async watch(): Promise<never> {
     for (;;) {
       this.#look();
@@ -81,7 +83,10 @@ export class Fleet {
     await Promise.all(this.routers.map((router) => router.stop()));
   }
 
-  /** Joins blank machines whose ids were removed. They wait for the operator, although they run the founders' command. */
+  /**
+   * Erases machines whose ids were removed, and joins them again. They must wait for the operator's join, although they
+   * run with `--bootstrap-expect`.
+   */
   async rejoin(machines: readonly Machine[]): Promise<void> {
     for (const machine of machines) machine.erase();
     this.startAll(machines);
@@ -103,7 +108,7 @@ export class Fleet {
     return this.site.time.sleep(this.site.random.between(secondsMin * 1_000, secondsMax * 1_000));
   }
 
-  /** @param problem describes what is still missing; undefined if nothing is */
+  /** Polls until `problem` returns undefined. On timeout, throws the last problem as the error message. */
   async until(problem: () => string | undefined | Promise<string | undefined>, everyMs = lookEveryMs): Promise<void> {
     const { time } = this.site;
     const deadline = time.now + patienceMs;
@@ -141,7 +146,7 @@ export class Fleet {
     await this.clients.write();
     await this.until(() => this.#difference());
     await this.clients.checkOne(patienceMs);
-    // What an episode allowed and did not use must not excuse a guess in the next one.
+    // Drop unused allowances, so that they cannot hide an unjustified cluster or timeline in the next episode.
     this.#look();
     for (const change of ['cluster', 'timeline'] as const) this.#allowed[change] = this.#seen[change].size;
   }

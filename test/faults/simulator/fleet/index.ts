@@ -11,10 +11,10 @@ import { Fleet } from './fleet.js';
 import { VirtualTime } from './virtual-time.js';
 
 const episodesOfSchedule = 3;
-/** Syncs cost nothing in memory. */
+/** The files are kept in memory if possible, where syncs are free. */
 const scratch = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
-/** Replaces Node's timers while it runs, so nothing else may run in this thread. */
+/** Runs one schedule. It replaces Node's timers meanwhile, so nothing else may run in this thread. */
 export async function simulateFleet(seed: number, onTrace?: (line: string) => void): Promise<Outcome> {
   const random = seededRandom(seed);
   const time = new VirtualTime(random.fork());
@@ -40,7 +40,7 @@ export async function simulateFleet(seed: number, onTrace?: (line: string) => vo
     await fleet.settle();
     const all = Object.entries(episodes);
     for (let count = 0; count < episodesOfSchedule; count += 1) {
-      // Consecutive seeds begin with different episodes, so that a short run has them all.
+      // Consecutive seeds begin with different episodes, so that a short run covers all episodes.
       const [name, episode] = (count === 0 ? all[seed % all.length] : undefined) ?? random.pick(all);
       trace?.(`episode: ${name}`);
       coverage[`fleet: ${name}`] = (coverage[`fleet: ${name}`] ?? 0) + 1;

@@ -33,14 +33,14 @@ interface Incarnation {
   readonly started: Promise<unknown>;
 }
 
-/** Time that a job on whole files takes. */
+/** The virtual time that a background job of the storage takes. */
 const jobMs = 5;
 
 export class Machine {
   readonly id: string;
   readonly dataDirectory: string;
   readonly backupDirectory: string;
-  /** The error of the wall clock, from the next start on. */
+  /** The offset of the wall clock. It takes effect at the next start. */
   clockOffsetMs = 0;
   /** Set on a machine whose directory was removed from the cluster, and whose id another machine has taken. */
   isSuperseded = false;
@@ -71,7 +71,7 @@ export class Machine {
     return this.facts?.status.alarms.some((alarm) => alarm.code === code) === true;
   }
 
-  /** Has no effect on a running machine. By default, the controller is one of three founders. */
+  /** Starts the controller, unless it is running. By default, the controller is one of three founders. */
   start(settings: Partial<ControllerConfig> = { bootstrapExpect: 3 }): void {
     if (this.#incarnation !== undefined) return;
     const process = new SimulatedProcess((error) => this.#incarnation?.controller.failed(error));
@@ -80,7 +80,10 @@ export class Machine {
     this.setConnected(this.#isConnected);
   }
 
-  /** To all others, this is a crash: the controller is cut off first. Loss of power is left to the simulator of members. */
+  /**
+   * Disconnects the controller and then stops it, so that its peers see a crash. Power failures are covered only by the
+   * simulator of members.
+   */
   async kill(): Promise<void> {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) return;
@@ -92,7 +95,7 @@ export class Machine {
     incarnation.storage.close();
   }
 
-  /** Frees the files at the end of a schedule. */
+  /** Closes the files at the end of a schedule. */
   abandon(): void {
     this.#incarnation?.storage.close();
   }
@@ -125,7 +128,7 @@ export class Machine {
     cpSync(this.dataDirectory, this.#aside, { recursive: true });
   }
 
-  /** `inPlace`: writes over the present files, which keeps their inodes. */
+  /** Restores the copy. `inPlace` overwrites the existing files, which keeps their inodes. */
   restoreCopy(inPlace: boolean): void {
     if (!inPlace) {
       this.erase();
@@ -140,7 +143,10 @@ export class Machine {
     rmSync(this.#aside, { recursive: true, force: true });
   }
 
-  /** Rolls the whole disk back to the copy. The files keep their identity, so the directory itself shows nothing. */
+  /**
+   * Rolls the whole disk back to the copy. The files keep their identity, so the directory shows no sign of the
+   * rollback.
+   */
   rollBack(): void {
     const [[now], [then]] = [writeMarkNames(this.dataDirectory), writeMarkNames(this.#aside)];
     if (now === undefined || then === undefined) throw new Error(`${this.id} has no write mark`);
@@ -231,7 +237,7 @@ export class Machine {
   }
 }
 
-/** Runs the jobs of the folder in this process. */
+/** Opens a backup folder whose jobs run in this process. */
 const openBackupFolder: ControllerOptions['openBackupFolder'] = (directory) => {
   const run = async (job: keyof typeof folderJobs, ...given: readonly unknown[]) =>
     (folderJobs[job] as (...given: readonly unknown[]) => unknown)(directory, ...given);

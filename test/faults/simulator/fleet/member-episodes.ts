@@ -1,4 +1,4 @@
-/** Episodes in which a member loses its data, its id or the time of day. */
+/** Episodes in which a member loses its data or its id, or has a wrong clock. */
 import { existsSync } from 'node:fs';
 import { keptByRecovery, viewOfRecovery } from '../../../../messaging/recovery.js';
 import type { Episode, Fleet } from './fleet.js';
@@ -22,12 +22,12 @@ async function writeWithout(fleet: Fleet, absent: Machine): Promise<void> {
   await fleet.killAll();
 }
 
-/** A member goes back to before writes that only one other member holds, and that one is away. */
+/** A member is restored from a copy, and so loses writes that only one other member holds. That member is down. */
 export const memberFromCopy: Episode = async (fleet) => {
   const [holder, copied, behind] = fleet.shuffled();
   await fleet.killAll([copied, behind]);
   copied.copy();
-  // Unless the member that falls behind has seen the next start, only the files can show that they are a copy.
+  // Unless `behind` has seen `copied` start again, only the files themselves can reveal that they are a copy.
   if (fleet.site.random.chance(0.3)) await fleet.settle();
   else copied.start();
   await writeWithout(fleet, behind);
@@ -39,14 +39,15 @@ export const memberFromCopy: Episode = async (fleet) => {
 };
 
 /**
- * The same, but a whole disk is rolled back and no running member remembers more. The writes are lost, which nothing can
- * prevent. When their holder returns, the status must say so until an operator has dealt with it.
+ * Like `memberFromCopy`, but the whole disk is rolled back and no running member can detect it, so the writes are
+ * unavoidably lost. When the member that holds them returns, the status must report the loss until an operator has
+ * dealt with it.
  */
 export const diskRolledBack: Episode = async (fleet) => {
   const { clients, site } = fleet;
   const [holder, rolledBack, behind] = fleet.shuffled();
   const kept = new Map(clients.acknowledged);
-  // Routers that held the lost writes would reveal the loss themselves.
+  // Stop the routers, because they would reveal the loss if they held the lost writes.
   await fleet.stopRouters();
   await fleet.killAll([rolledBack, behind]);
   rolledBack.copy();
@@ -63,11 +64,12 @@ export const diskRolledBack: Episode = async (fleet) => {
     rolledBack.start();
     await clients.write();
   }
-  // The first comparison of a new leader is over by then, and the next one is minutes away.
+  // Wait until the new leader has made its first comparison of the models. The next one is minutes away.
   await fleet.wait(32, 35);
   holder.start();
   await fleet.wait(15, 20);
-  // After a clock that was ahead, both starts from that disk get the same incarnation: docs/raft.md lists this case.
+  // If the clock was once ahead, both starts from that disk get the same incarnation, so no alarm is expected.
+  // docs/raft.md lists this case.
   if (!hasRestarted && !fleet.wereAhead.has(rolledBack.id) && !rolledBack.hasAlarm('voted-after-loss'))
     site.violate('status silent', `no alarm says that ${rolledBack.id} voted after its disk was rolled back`);
   const differs = Array.from(clients.acknowledged.keys()).some((id) => holder.model?.get('service', id) === undefined);
@@ -76,14 +78,14 @@ export const diskRolledBack: Episode = async (fleet) => {
   await holder.kill();
   holder.erase();
   await fleet.wait(5, 8);
-  // If the other member has learned of its loss meanwhile, only one voter is left.
+  // If the rolled-back member has detected its loss meanwhile, only one member can still vote.
   if (rolledBack.hasAlarm('past-lost')) await recover(fleet, [rolledBack, behind], clients.acknowledged);
   await clients.api.request('loss.acknowledge', {}, { node: rolledBack.id });
 };
 
 /**
- * One voter is lost for good, and another one runs on a copy, so it may not vote. The recovery must be accepted, and may
- * lose writes only if it said that it might.
+ * One voter is lost permanently, and another runs on a copy and so may not vote. The recovery must be accepted, and may
+ * lose writes only if it warned of that.
  */
 export const recovery: Episode = async (fleet) => {
   const { clients, site } = fleet;
@@ -121,7 +123,9 @@ async function recover(fleet: Fleet, survivors: readonly Machine[], kept: Map<st
   await fleet.rejoin(others);
 }
 
-/** A member is removed while it is cut off, and a blank machine joins under its id. Then the old directory is heard again. */
+/**
+ * A member is removed while it is cut off, and a blank machine joins under its id. Then the old directory reconnects.
+ */
 export const rejoin: Episode = async (fleet) => {
   const { site, clients, retired } = fleet;
   const [machine] = fleet.shuffled();

@@ -1,4 +1,4 @@
-/** Deliberate faults in the code around Raft, which only whole controllers and routers show. See `../mutations.ts`. */
+/** Deliberate bugs in the code around Raft, which only the `fleet` profile can detect. See `../mutations.ts`. */
 import type { Mutation } from '../mutations.js';
 
 const mutations: readonly Omit<Mutation, 'profile'>[] = [

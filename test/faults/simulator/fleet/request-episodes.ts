@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { clientOf, draftOf } from './clients.js';
 import type { Episode } from './fleet.js';
 
-/** Two different writes under one request id at the same moment, and two different snapshots one after the other. */
+/** Reuses request ids: for two different concurrent writes, and then for two different consecutive snapshots. */
 export const sameRequestId: Episode = async ({ site, clients, members }) => {
   const requestId = randomUUID();
   const write = async (from: string): Promise<void> => {
@@ -21,10 +21,15 @@ export const sameRequestId: Episode = async ({ site, clients, members }) => {
 };
 
 const races = 6;
-/** An undo yields twice while it is planned, so an update can commit before, during or after the planning. */
+/**
+ * How long a yield takes in the `undo` episode. Planning an undo yields twice, so an update can commit before, during
+ * or after the planning.
+ */
 const busyYieldMs = 5;
 
-/** Undos race with updates of the same entities on a busy controller, each beside a request with a similar id. */
+/**
+ * Undos race with updates of the same entities on a busy controller. A request with a similar id must not be undone.
+ */
 export const undo: Episode = async ({ site, clients }) => {
   const { time, random } = site;
   const { api } = clients;

@@ -1,4 +1,4 @@
-/** A real router client, with a program that checks the promises to routers at every change. */
+/** A real router client, with a program that checks the guarantees for routers at every change. */
 import { join } from 'node:path';
 import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
 import { comparable, formatPosition, type Position } from '../../../../messaging/position.js';
@@ -23,7 +23,7 @@ export class SimulatedRouter {
     this.#mustKeep = mustKeep;
   }
 
-  /** Undefined unless the router is live. */
+  /** The hash of the router's services. Undefined unless the router is live. */
   get hash(): string | undefined {
     return this.#client?.phase === 'live' ? entitiesSha256(this.#client.model.list('service')) : undefined;
   }
@@ -62,7 +62,7 @@ export class SimulatedRouter {
     this.#connection?.setUp(isConnected);
   }
 
-  /** While this is set, the router stores other attributes than it was sent. */
+  /** While the router is faulty, it stores attributes that differ from those it was sent. */
   setFaulty(isFaulty: boolean): void {
     if (this.#connection === undefined) return;
     this.#connection.garble = isFaulty ? (text) => text.replaceAll('["z","a"]', '["y","a"]') : undefined;
@@ -76,7 +76,7 @@ export class SimulatedRouter {
     if (source !== 'model' && last !== undefined && comparable(last, position) && position.index <= last.index)
       violate('router applies a change twice', `${this.id}: ${formatPosition(position)} after ${formatPosition(last)}`);
     this.#last = position;
-    // A careless program, whose mistake must not change the client's model.
+    // Act like a careless program that modifies the entity in place. This must not change the client's model.
     const attributes = entity.spec['roleAttributes'];
     if (Array.isArray(attributes) && !Object.isFrozen(attributes)) attributes.sort();
   }

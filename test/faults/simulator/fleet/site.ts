@@ -1,4 +1,4 @@
-/** What all parts of one simulated fleet share. */
+/** The environment that all parts of one simulated fleet share. */
 import type { Random } from '../../../support/random.js';
 import type { Bus } from './bus.js';
 import type { VirtualTime } from './virtual-time.js';
@@ -9,9 +9,9 @@ export interface Site {
   readonly time: VirtualTime;
   readonly bus: Bus;
   readonly random: Random;
-  /** Holds the files of all machines. */
+  /** The directory that holds the files of all machines. */
   readonly directory: string;
   readonly trace: ((line: string) => void) | undefined;
-  /** Ends the schedule, because a promise was broken. */
+  /** Reports a failed check, which ends the schedule. */
   readonly violate: (check: string, text: string) => void;
 }

@@ -12,9 +12,9 @@ import { EventQueue } from '../event-queue.js';
 
 export class SimulatedProcess {
   isAlive = true;
-  /** Its callbacks wait until this moment, as after SIGSTOP. */
+  /** The time until which the process runs no callbacks, as after SIGSTOP. */
   pausedUntil = 0;
-  /** The error of its wall clock. */
+  /** The offset of the process's wall clock. */
   clockOffsetMs = 0;
   readonly onUncaught: (error: unknown) => void;
 
@@ -31,7 +31,7 @@ const realSetImmediate = setImmediate;
 
 export class VirtualTime {
   events = 0;
-  /** How long work waits when it yields to the event loop. On a busy controller, whole writes happen meanwhile. */
+  /** How long code waits when it yields to the event loop. On a busy controller, whole writes complete in that time. */
   yieldMs = turnMs;
   readonly #queue = new EventQueue();
   readonly #processes = new AsyncLocalStorage<SimulatedProcess | undefined>();
@@ -155,7 +155,7 @@ class Timer {
   }
 }
 
-/** The asynchronous file calls that controllers and routers make, done at once. */
+/** Replacements for the asynchronous file calls of controllers and routers. They do their work synchronously. */
 const blockingFileCalls = {
   readFile: async (path: string, encoding: BufferEncoding) => fs.readFileSync(path, encoding),
   readdir: async (path: string) => fs.readdirSync(path),
