@@ -6,17 +6,17 @@
  */
 
 export interface Direction {
-  /** Path from the root of the checkout; holds for all that is below. */
+  /** The path from the root of the checkout. The row applies to all files below it. */
   readonly folder: string;
   /** Our folders that may be imported, `everything` for all of ours. */
   readonly ours: readonly string[] | 'everything';
   /** Whether packages and Node's own modules may be imported. */
   readonly packages: boolean;
-  /** Folders that only these files may load, and only by `import()`, when it comes to it. */
+  /** Folders that only the listed files may load, and only with a dynamic `import()`. */
   readonly lazily?: { readonly files: readonly string[]; readonly folders: readonly string[] };
 }
 
-/** The rooms of `node/server`, from the bottom up. Each may import those before it. */
+/** The folders of `node/server`, from the lowest layer up. Each may import those before it. */
 const serverRooms = [
   ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'operations'],
   ...['backups', 'leader', 'start', 'enrolment', 'api', 'observe', 'controller', 'run'],
@@ -86,11 +86,11 @@ export function importsOf(source: string): readonly Import[] {
   });
 }
 
-/** A single file may take the place of a folder. */
+/** Whether `file` is in `folder`. A single file with the folder's name also counts. */
 const isBelow = (file: string, folder: string): boolean =>
   file.replace(/\.[jt]s$/, '') === folder || file.startsWith(`${folder}/`);
 
-/** Where a relative import of a file leads, as a path from the root. */
+/** Resolves a relative import of `file` to a path from the root. */
 function resolve(file: string, specifier: string): string {
   const parts = file.split('/').slice(0, -1);
   for (const part of specifier.split('/')) {

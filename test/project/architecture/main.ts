@@ -1,4 +1,4 @@
-/** Reads every source of the checkout against the table of import directions; part of `npm run check`. */
+/** Checks every source file against the table of allowed imports. Part of `npm run check`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -1,4 +1,4 @@
-/** One of the 63 ways in which three hosts can be cut from each other; all of them: `npm run faults hosts`. */
+/** Tests one of the 63 possible partitions of three hosts. `npm run faults hosts` runs all of them. */
 import path from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -1,6 +1,6 @@
 /**
- * The manifests that docs/deployment.md has planned: a real kube-apiserver admits them under Pod Security "restricted", and their
- * pods, run as a kubelet would run them, become a healthy cluster.
+ * Tests the manifests that the commands in docs/deployment.md generate. A real kube-apiserver must admit them under Pod
+ * Security "restricted", and their pods, run as a kubelet would run them, must form a healthy cluster.
  */
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -173,7 +173,10 @@ const missing = hasApiServer ? '' : ' (needs `npm run setup -- --with etcd --wit
   for (const each of processes) await each.kill();
 });
 
-/** As a kubelet does: the volumes with their modes, a read-only root, the pod's user, and its variables in the arguments. */
+/**
+ * Runs a pod as a kubelet does: mounts the volumes with their modes, makes the root read-only, switches to the pod's
+ * user, and expands variables in the arguments.
+ */
 async function runPod(machine: Machine, { name, namespace, program, spec }: Pod): Promise<RunningProcess> {
   const [{ volumeMounts, env: variables, args }] = spec.containers;
   const { runAsUser, fsGroup } = spec.securityContext;

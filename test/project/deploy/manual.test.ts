@@ -1,6 +1,6 @@
 /**
- * The commands of docs/deployment.md and docs/security.md as they are written there, from the packed package, on machines with a
- * real systemd that runs the shipped units. The tests are the chapters of one story.
+ * Runs the commands of docs/deployment.md and docs/security.md verbatim, with the packed package, on machines where a
+ * real systemd runs the shipped units. The tests run in order, and each builds on the previous ones.
  */
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';

@@ -9,7 +9,7 @@ import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const analyze = ['/usr/bin/systemd-analyze', '/bin/systemd-analyze'].find(existsSync);
-/** On a scale of 10, where systemd calls up to 5 "OK". */
+/** The limit on systemd's exposure score, which goes up to 10. systemd rates scores up to 5 as "OK". */
 const exposureMax = 2;
 
 for (const [name, command] of [

@@ -18,7 +18,7 @@ interface Typed {
   readonly line: string;
 }
 
-/** Lines that begin with `quorate` in blocks of code, without what the shell does with them. */
+/** Returns the `quorate` commands in a document's code blocks, without pipes, redirections and comments. */
 function linesIn({ name, text }: { readonly name: string; readonly text: string }): readonly Typed[] {
   const blocks = [...text.matchAll(/^```(?:sh|text)\n([\s\S]*?)^```/gm)].map(([, block = '']) => block);
   return blocks
@@ -31,12 +31,14 @@ function linesIn({ name, text }: { readonly name: string; readonly text: string 
     .map((each) => ({ where: name, line: each.replace(/\s+(#|\||2?>|&|<).*$/, '') }));
 }
 
-/** As a shell splits it; quotes are taken away. */
+/** Splits a line into words as a shell does, and removes the quotes. */
 function wordsOf(line: string): readonly string[] {
   return [...line.matchAll(/(?:'[^']*'|"[^"]*"|[^\s'"])+/g)].map(([word]) => word.replace(/['"]/g, ''));
 }
 
-/** The refusal of these settings, or null. Missing settings are allowed, because they may come from elsewhere. */
+/**
+ * Returns the error for these settings, or null. Missing settings are allowed, because they may come from elsewhere.
+ */
 function refusalOf(settings: SettingTable, sources: Sources): string | null {
   const given = Object.fromEntries(
     Object.entries(settings).filter(

@@ -1,4 +1,4 @@
-/** Each dependency has its reason in docs/dependencies.md, and none runs a script at installation that is not named. */
+/** docs/dependencies.md gives a reason for each dependency, and only the listed ones run install scripts. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -107,7 +107,7 @@ test('the package holds what runs, what is read, and what it is made of, and not
     'of tests, only that of the example router',
   );
 
-  // Sources are not in the package: a document that is names them as code.
+  // The package contains no sources, so a packaged document must name them as code instead of linking to them.
   const documents = files.filter((file) => file.endsWith('.md'));
   const dead = documents.flatMap((file) =>
     linksIn(read(file))

@@ -1,13 +1,14 @@
 /**
- * The examples of docs/protocol.md: messages of a real cluster, between `<!-- captured: SCHEMA WHAT -->` and `<!-- end -->`.
- * `npm run docs -- --examples` captures them anew; `fresh.test.ts` holds each against its schema.
+ * The examples in docs/protocol.md, which are messages of a real cluster. Each is between
+ * `<!-- captured: SCHEMA WHAT -->` and `<!-- end -->`. `npm run docs -- --examples` captures them again, and
+ * `fresh.test.ts` validates each against its schema.
  */
 import { randomUUID } from 'node:crypto';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startCluster } from '../../support/cluster.js';
 import { patiently } from '../../support/wait.js';
 
-/** The examples by a schema's name and a word, as in the markers. */
+/** Captures the examples from a new cluster. The keys are `SCHEMA WHAT`, as in the markers. */
 export async function captureExamples(): Promise<ReadonlyMap<string, unknown>> {
   const cluster = await startCluster({ name: 'demo', controllers: 1 });
   const subject = subjectsOf(cluster.name).api('leader', 'alice', 'model.create');
@@ -43,7 +44,7 @@ export function withExamples(document: string, examples: ReadonlyMap<string, unk
 export interface ExampleInDocument {
   readonly schema: string;
   readonly what: string;
-  /** Undefined: none is there. */
+  /** Undefined if the marker has no example yet. */
   readonly text: string | undefined;
 }
 
@@ -53,7 +54,7 @@ export function examplesIn(document: string): readonly ExampleInDocument[] {
 
 const lineMax = 120;
 
-/** JSON with what fits into a line on one. */
+/** Formats JSON, and keeps each object or array on one line if it fits. */
 function laidOut(value: unknown, indent = ''): string {
   const flat = oneLine(value);
   if (typeof value !== 'object' || value === null || indent.length + flat.length <= lineMax) return flat;

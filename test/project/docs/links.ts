@@ -1,4 +1,4 @@
-/** The links of the documents, and what may not stand in them. */
+/** Checks the documents for broken links, and for traces of a developer's machine. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -22,7 +22,9 @@ export function documents(): readonly Document[] {
     .map((name) => ({ name, text: readFileSync(path.join(checkoutRoot, name), 'utf8') }));
 }
 
-/** One sentence for each link that leads nowhere. `https://` links are not followed. `root`: where the document's name begins. */
+/**
+ * Returns a message for each broken link. External links are not checked. The document's name is relative to `root`.
+ */
 export function brokenLinks(document: Document, root = checkoutRoot): readonly string[] {
   return linksIn(document.text).flatMap((target) => {
     if (/^[a-z]+:/.test(target)) return [];
@@ -45,7 +47,10 @@ export function linksIn(text: string): readonly string[] {
   return [...inline, ...html];
 }
 
-/** As GitHub makes them from headings: lower case, spaces to hyphens, everything else that is no word away; repeated ones numbered. */
+/**
+ * Returns the anchors of a document. Headings are converted as on GitHub: letters become lower case, spaces become
+ * hyphens, punctuation is removed, and duplicates are numbered.
+ */
 export function anchorsIn(text: string): ReadonlySet<string> {
   const anchors = new Set<string>([...text.matchAll(/<a id="([^"]+)"/g)].map(([, id = '']) => id));
   const counts = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * `npm run docs`: writes the documents, and the parts of documents, that are made from the code. With `--examples` the
- * examples of the protocol are captured anew, with `--pictures` the pictures are taken anew: both from a real cluster.
+ * `npm run docs`: writes the generated documents and parts of documents. `--examples` also captures the protocol
+ * examples, and `--pictures` also takes the screenshots. Both use a real cluster.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Takes the pictures of docs/pictures: real controllers and routers, the console on them in a real terminal.
- * `npm run docs -- --pictures`.
+ * `npm run docs -- --pictures`: takes the screenshots in docs/pictures. The console runs in a real terminal, against
+ * real controllers and routers.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -16,12 +16,12 @@ import { renderSvg } from './svg.js';
 
 const columns = 120;
 const rows = 36;
-/** Taken on whatever machine is at hand. */
+/** Generous, because the pictures may be taken on a slow machine. */
 const patienceMs = 120_000;
 const folder = path.join(checkoutRoot, 'docs', 'pictures');
-/** So long the load runs before the first picture: the console shows rates of the last minute. */
+/** How long the load runs before the first picture. The console shows the rates of the last minute. */
 const loadMs = 50_000;
-/** Controllers show where they write: not where the machine that the pictures are taken on keeps its temporary files. */
+/** A fixed path, because the data directories appear in the pictures and must not depend on the machine. */
 const dataFolder = '/tmp/quorate-pictures';
 const routers = ['edge-berlin-1', 'edge-lagos-1', 'edge-osaka-1', 'edge-quito-1', 'edge-tromso-1'];
 
@@ -92,7 +92,7 @@ export async function takePictures(): Promise<void> {
   }
 }
 
-/** On a machine that has much to do a check of times may fail, and passes a moment later. */
+/** Reruns the checks of the join until they pass. On a busy machine, a latency check may fail briefly. */
 async function passedChecks(terminal: Terminal): Promise<void> {
   for (;;) {
     const screen = await terminal.waitForText(/Type "join n4"|A check failed/u, patienceMs);
@@ -118,12 +118,12 @@ async function startJoin(terminal: Terminal): Promise<void> {
 interface ScreenPicture {
   readonly name: string;
   readonly keys: readonly string[];
-  /** On the screen when all of it is there. */
+  /** Text that appears once the screen is complete. */
   readonly shown: string | RegExp;
   readonly description: string;
 }
 
-/** Each screen, as an operator comes to it from the overview. */
+/** The screens, each with the keys that lead to it from the overview. */
 const screens: readonly ScreenPicture[] = [
   {
     name: 'controllers',
@@ -189,7 +189,9 @@ async function takeScreens(terminal: Terminal): Promise<void> {
   await terminal.sendKeys('Escape', '1');
 }
 
-/** Enter in the same breath as the words would be taken for a part of them. */
+/**
+ * Runs a palette command. Enter is sent separately, because the console would otherwise treat it as part of the text.
+ */
 async function command(terminal: Terminal, words: string): Promise<void> {
   await terminal.type(`:${words}`);
   await terminal.waitForText('...', patienceMs);
@@ -221,7 +223,9 @@ async function take(terminal: Terminal, name: string, description: string): Prom
   writeFileSync(path.join(folder, `${name}.svg`), renderSvg(captured, { columns, rows, title, description }));
 }
 
-/** Something to be seen: writes at a pace that rises and falls, and now and then one that leaves an event worth reading. */
+/**
+ * Generates activity for the pictures: writes at a rate that rises and falls, some of which cause interesting events.
+ */
 async function work(api: ApiClient, pace: { readonly pauseMs: number }, signal: AbortSignal): Promise<void> {
   for (let turn = 0; !signal.aborted; turn += 1) {
     await change(api, turn).catch(() => undefined);

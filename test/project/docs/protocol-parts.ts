@@ -121,7 +121,7 @@ const fromRouters: readonly string[] = [
 
 const tables = new SchemaTables(named, identifierPattern.source);
 
-/** The table of a schema as a reader sees it, for other documents. */
+/** Returns the table of a schema's output type, for use in other documents. */
 export function tableOf(source: string, schema: z.ZodType): string {
   return table(source, schema, 'output');
 }
@@ -130,7 +130,7 @@ function table(source: string, schema: z.ZodType, io: 'input' | 'output'): strin
   return tables.of(schema, source, io);
 }
 
-/** Puts a table below its title, and a link on the same line. */
+/** Adds a title. A table goes below the title, and a link goes on the same line. */
 function titled(title: string, fields: string): string {
   return `${title}:${fields.includes('\n') ? '\n\n' : ' '}${fields}`;
 }

@@ -1,8 +1,8 @@
-/** A terminal's screen, as `tmux capture-pane -e` prints it, taken apart into runs of one look. */
+/** Parses the output of `tmux capture-pane -e` into runs of text with the same style. */
 import { cells as widthOf } from '../../../console/presentation/text.js';
 
 export interface Look {
-  /** `#rrggbb`; undefined: the terminal's own. */
+  /** `#rrggbb`, or undefined for the terminal's default. */
   readonly color: string | undefined;
   readonly background: string | undefined;
   readonly bold: boolean;
@@ -13,7 +13,7 @@ export interface Look {
 
 export interface Run {
   readonly text: string;
-  /** Cells from the left edge, and how many it takes. */
+  /** The position from the left edge and the width, both in cells. */
   readonly column: number;
   readonly width: number;
   readonly look: Look;
@@ -32,14 +32,14 @@ const escapeCharacter = String.fromCharCode(27);
 const sequence = new RegExp(`${escapeCharacter}\\[([0-9;:]*)m`);
 const segmenter = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
-/** The lines of a screen. A look goes on over the end of a line, as a terminal has it. */
+/** Returns the runs of each line. As in a terminal, a style continues past the end of a line. */
 export function parseScreen(captured: string, colors: { readonly foreground: string; readonly background: string }) {
   let look = plain;
   let inverse = false;
   return captured.split('\n').map((line) => {
     const runs: Run[] = [];
     let column = 0;
-    // Odd places hold the parameters of an escape sequence.
+    // The odd elements are the parameters of escape sequences.
     for (const [place, part] of line.split(sequence).entries()) {
       if (place % 2 === 1) {
         ({ look, inverse } = changed(look, inverse, part));
@@ -108,7 +108,7 @@ function simple(code: number): Partial<Look> {
   return {};
 }
 
-/** The colour, and how many numbers it took. */
+/** Parses an extended colour. Returns the colour, and the number of parameters that it used. */
 function extendedColor([kind, ...rest]: readonly number[]): [string | undefined, number] {
   if (kind === 5) return [indexed(rest[0] ?? 0), 2];
   if (kind === 2) return [hexadecimal(rest.slice(0, 3)), 4];

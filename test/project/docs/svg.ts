@@ -1,6 +1,6 @@
 /**
- * A screen as an SVG that looks the same everywhere: every run of text is stretched to its cells, so that a viewer's own
- * monospaced font will do, and lines and bars are drawn, because the fonts differ most in those.
+ * Renders a screen as an SVG that looks the same everywhere. Each run of text is stretched to its cells, so any
+ * monospaced font works. Lines and bars are drawn as shapes, because fonts differ most in those characters.
  */
 import { parseScreen, type Run } from './screen.js';
 
@@ -54,7 +54,7 @@ function renderRun(run: Run, left: number, top: number): string[] {
   const x = left + run.column * cell.width;
   const drawn: string[] = [];
   if (look.background !== undefined) {
-    // A hair higher than its line, so that no seam shows between two lines.
+    // The background is slightly taller than its line, so that no gap shows between two lines.
     drawn.push(
       `<rect x="${n(x)}" y="${n(top)}" width="${n(run.width * cell.width)}" height="${cell.height + 0.3}" fill="${look.background}"/>`,
     );
@@ -62,7 +62,7 @@ function renderRun(run: Run, left: number, top: number): string[] {
   return [...drawn, ...piecesOf(run).flatMap((piece) => renderPiece(piece, left, top))];
 }
 
-/** Words apart from lines and bars, and what is not ASCII by itself: only then does each stand in its own cells. */
+/** Splits a run into ASCII text and single non-ASCII characters, so that each piece can be aligned with its cells. */
 function piecesOf(run: Run): readonly Run[] {
   const pieces: Run[] = [];
   let { column } = run;
@@ -77,7 +77,7 @@ function piecesOf(run: Run): readonly Run[] {
 
 const asciiLength = (value: string): number => value.match(/[\x20-\x7e]/g)?.length ?? 0;
 
-/** Characters beside ASCII share what is left of the run's cells: 1 each, or 2 in scripts that are wide. */
+/** The width of a non-ASCII character in cells: 1, or 2 in wide scripts. */
 function cellsOf(run: Run, part: string): number {
   const others = [...run.text].length - asciiLength(run.text);
   const isWide = /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]/u.test(
@@ -107,7 +107,7 @@ function renderPiece(piece: Run, left: number, top: number): string[] {
 const eighths = '▁▂▃▄▅▆▇█';
 const leftBars = '▏▎▍▌▋▊▉';
 
-/** The characters whose looks depend most on the font, as an outline in their cell. */
+/** Returns the SVG path for a character whose shape varies most between fonts. Undefined for other characters. */
 function shapeOf(character: string, x: number, top: number): string | undefined {
   const box = (from: number, down: number, width: number, height: number): string =>
     `M${n(x + from)} ${n(top + down)}h${n(width)}v${n(height)}h${n(-width)}z`;
@@ -134,7 +134,7 @@ function shapeOf(character: string, x: number, top: number): string | undefined 
   }
 }
 
-/** Two decimals are finer than any screen. */
+/** Formats a coordinate. Two decimals are more precise than any display. */
 function n(value: number): string {
   return String(Math.round(value * 100) / 100);
 }

@@ -1,4 +1,4 @@
-/** The README's tour, typed into a terminal as it stands there. */
+/** Types the README's tour into a terminal, verbatim. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 
-/** The lines of the tour's blocks of shell, in their order. */
+/** The lines of the tour's shell blocks, in order. */
 function tourLines(): readonly string[] {
   const readme = readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8');
   const tour = /^## A five-minute tour$([\s\S]*?)^## /m.exec(readme)?.[1] ?? '';
@@ -21,11 +21,11 @@ function tourLines(): readonly string[] {
 interface Expectation {
   readonly line: RegExp;
   readonly see: RegExp;
-  /** Default 0. */
+  /** The expected exit code; 0 by default. */
   readonly status?: number;
   readonly confirm?: string;
   readonly interrupt?: RegExp;
-  /** The line only looks at something that takes a while, so a reader who is too early types it again. */
+  /** The line only displays a state that takes a while to reach, so it is repeated if it runs too early. */
   readonly mayBeEarly?: true;
 }
 
@@ -101,7 +101,7 @@ runTour('every line of the tour does what the tour says', async (t) => {
     if (expected !== undefined) t.regex(shown, expected.see, line);
     number += 1;
     if (line.includes('--keep')) pids.push(...demoPids(home));
-    // The shell's own jobs, each in a process group of its own: `[1] 4711`.
+    // Background jobs have their own process groups, so record the pid that the shell prints, as in `[1] 4711`.
     for (const [, pid] of line.endsWith('&') ? shown.matchAll(/^\[\d+\] (\d+)$/gm) : []) pids.push(Number(pid));
     for (const pid of pids) endWithUs(pid);
   }
@@ -109,7 +109,10 @@ runTour('every line of the tour does what the tour says', async (t) => {
   t.false(existsSync(path.join(checkoutRoot, 'ctrl4.log')));
 });
 
-/** Types a line, does what its reader does, and waits for the next prompt, which shows the exit code. */
+/**
+ * Types a line, confirms or interrupts it as the reader would, and waits for the next prompt, which shows the exit
+ * code.
+ */
 async function typeLine(
   terminal: Terminal,
   line: string,
@@ -132,7 +135,7 @@ async function typeLine(
   await terminal.type(line);
   await terminal.sendKeys('Enter');
   const prompt = new RegExp(`\\(${number + 1}:(\\d+)\\) tour>`);
-  // A command that its checks refuse ends without a question.
+  // If its checks fail, a command ends without asking for confirmation.
   if (expected?.confirm !== undefined && !prompt.test(await since(new RegExp(`Type .* to |${prompt.source}`)))) {
     await terminal.type(expected.confirm);
     await terminal.sendKeys('Enter');
@@ -149,7 +152,7 @@ async function typeLine(
   return { status: isInterrupted ? 0 : status, shown };
 }
 
-/** A demo that is kept would outlive a test that is killed. */
+/** The pids of the demo. They are needed because a demo with `--keep` would outlive a killed test. */
 function demoPids(home: string): readonly number[] {
   const folder = path.join(home, '.local', 'state', 'quorate', 'demo', 'pids');
   return readdirSync(folder).map((name) => Number(readFileSync(path.join(folder, name), 'utf8')));

@@ -1,11 +1,14 @@
-/** Every way in which three hosts can be cut from each other, and what is promised in each. Pure. */
+/** Lists every possible partition of three hosts, with the guarantee for each. */
 import { type Cut, type Host, hosts } from './network.js';
 
 export interface Case {
-  /** `1-2` both ways, `1>2` one way. */
+  /** The cut links: `1-2` is cut in both directions, and `1>2` in one. */
   readonly name: string;
   readonly cuts: readonly Cut[];
-  /** Hosts that reach a majority, and are reached by it: at one of them at least, writes go on. Empty: nowhere. */
+  /**
+   * The hosts that have a two-way link to a majority. Writes must continue on at least one of them. If the list is
+   * empty, no write may succeed.
+   */
   readonly together: readonly Host[];
 }
 
@@ -13,7 +16,7 @@ const links: readonly Cut[] = hosts.flatMap((from) =>
   hosts.filter((to) => to !== from).map((to) => [from, to] as const),
 );
 
-/** All 63 subsets of the six directed links but the empty one, fewest cuts first. */
+/** All 63 non-empty subsets of the six directed links, fewest cuts first. */
 export function allCases(): readonly Case[] {
   const subsets = Array.from({ length: 2 ** links.length - 1 }, (_, bits) =>
     links.filter((_link, bit) => ((bits + 1) >> bit) % 2 === 1),
@@ -38,7 +41,7 @@ export function caseOf(cuts: readonly Cut[]): Case {
   return { name: words.join(' '), cuts, together };
 }
 
-/** @returns the case that is written so, or undefined where this names none. */
+/** Returns the case with this name, or undefined if there is none. */
 export function caseNamed(name: string): Case | undefined {
   return allCases().find((each) => each.name === name);
 }

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 
-/** Set for what runs inside. */
+/** The environment variable that is set for processes inside the namespaces. */
 export const insideMark = 'QUORATE_HOSTS_INSIDE';
 
 const script = 'mount -t tmpfs tmpfs /run && mkdir /run/netns && ip link set lo up && exec "$@"';
@@ -15,7 +15,7 @@ export function isolated(command: readonly string[]): readonly [string, ...strin
   return ['unshare', ...asRoot, '--net', '--mount', 'sh', '-c', script, 'sh', ...command];
 }
 
-/** Why it cannot be done on this machine, or null. */
+/** Returns the reason why this machine cannot create the namespaces, or null if it can. */
 export function isolationRefused(): string | null {
   if (process.platform !== 'linux') return 'namespaces are Linux’s';
   const [program, ...args] = isolated(['true']);

@@ -1,6 +1,7 @@
 /**
- * Machines with the packed package installed, on a network of their own. Each has its own namespaces and a throw-away copy of
- * this machine's files, and a real systemd if it is asked for. So root may install services there, and nothing remains.
+ * Test machines on a private network, with the packed package installed. Each has its own namespaces, a disposable copy
+ * of the host's files, and optionally a real systemd. Tests can therefore install services as root, and leave nothing
+ * behind.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { installPackage, succeed } from '../package/installed.js';
 
 export type Init = 'systemd' | 'none';
 
-/** Exists only once a machine has its own root. */
+/** A file that exists only after a machine has switched to its own root. */
 const marker = '/run/quorate-test-machine';
 const namespaces = ['--mount', '--pid', '--fork', '--kill-child', '--uts', '--ipc', '--net', '--cgroup'];
 const commandMaxMs = 180_000;
@@ -24,7 +25,7 @@ function cgroupsRoot(): string | undefined {
   return mount === undefined || own === undefined ? undefined : path.join(mount, own);
 }
 
-/** Why such machines cannot be made here; null if they can. */
+/** Returns the reason why test machines cannot be created here, or null if they can. */
 export function machinesRefused(init: Init): string | null {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs Linux and root';
   if (init === 'systemd' && !existsSync('/lib/systemd/systemd')) return 'needs systemd';
@@ -48,7 +49,7 @@ export class Machine {
     this.#holder = holder;
   }
 
-  /** The path from outside to a file of the machine; relative to root's home. */
+  /** Returns the host's path to a file of the machine. A relative `file` is resolved against root's home. */
   pathOf(file: string): string {
     return path.join(`/proc/${this.pid}/root`, path.resolve('/root', file));
   }
@@ -87,12 +88,12 @@ export class Machine {
     return stdout.trim();
   }
 
-  /** The words before a program of the checkout that is to use the machine's network. */
+  /** The `nsenter` arguments that run a program of the checkout in the machine's network. */
   get network(): readonly string[] {
     return ['--target', String(this.pid), '--net'];
   }
 
-  /** Like a loss of power: nobody is told. */
+  /** Simulates a power failure. The link goes down first, so that peers see no connection close. */
   async powerOff(): Promise<void> {
     if (!this.#holder.isRunning()) return;
     execFileSync('nsenter', [...this.network, 'ip', 'link', 'set', 'eth0', 'down']);
@@ -126,7 +127,7 @@ export class Machines {
     return machine;
   }
 
-  /** The next machine at this address is a new one. */
+  /** Destroys the machine, so that the next call of `at` with this address boots a new one. */
   async lose(address: string): Promise<void> {
     await this.#all.get(address)?.powerOff();
     this.#all.delete(address);

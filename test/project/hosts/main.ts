@@ -1,6 +1,6 @@
 /**
- * `npm run faults hosts`: three controllers and three NATS servers on three hosts, cut from each other in every way that three
- * hosts can be. Checks the behaviour that docs/operations.md promises for each partition.
+ * `npm run faults hosts`: runs a controller and a NATS server on each of three hosts, and tries every possible
+ * partition. Checks the behaviour that docs/operations.md promises for each partition.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,11 +34,11 @@ const values = readOptions(usage, {
   json: { type: 'boolean', default: false, describe: 'prints the outcome as JSON at the end' },
 });
 
-/** The promises' bounds. */
+/** The time limits of the guarantees. */
 const resumeMs = Number(values.resume) * 1_000;
 const healMs = 60_000;
 const holdMs = Number(values.hold) * 1_000;
-/** The end of a cut, in which nobody hears an answer any more that was under way when it began. */
+/** The final part of a partition, by which time all answers that were in flight at its start have arrived. */
 const endMs = Math.min(1_000, holdMs / 2);
 /** Bound on terms during a partition: one change for a leader that lost its majority, and one more while NATS reroutes. */
 const termsMax = 3;
@@ -46,12 +46,12 @@ const termsMax = 3;
 interface Outcome {
   readonly name: string;
   readonly leader: string;
-  /** Until the first write that was begun after the cut was acknowledged at a host of the majority; null where there is none. */
+  /** The time from the cut until a new write was acknowledged on a host of the majority. Null if none was. */
   readonly resumedMs: number | null;
-  /** Hosts whose users wrote at the end of the cut, in its last second or half. */
+  /** The hosts whose users had a write acknowledged in the last `endMs` of the partition. */
   readonly writing: readonly number[];
   readonly terms: number;
-  /** Until all three stood together again, and each user wrote. */
+  /** The time from healing until all controllers followed one leader, and each user had written again. */
   readonly healedMs: number;
   readonly wrong: readonly string[];
 }
@@ -59,7 +59,7 @@ interface Outcome {
 const statuses = (site: Site) =>
   site.users.flatMap((user) => [...site.heardBy(user).values()].map(({ status }) => status));
 
-/** Whom all controllers name, as far as all users hear. */
+/** The leader that all statuses name, as heard by all users. Undefined if they disagree. */
 function leaderOf(site: Site): string | undefined {
   const leaders = new Set(statuses(site).map(({ raft }) => raft?.leader));
   const [leader] = leaders;
@@ -127,7 +127,7 @@ async function tryCase(site: Site, network: ThreeHosts, { name, cuts, together }
   return { name, leader: before ?? '-', resumedMs, writing, terms, healedMs, wrong };
 }
 
-/** Every write that was acknowledged anywhere, on every host. */
+/** Checks that every host has every acknowledged write, and returns the problems. */
 async function missing(site: Site): Promise<readonly string[]> {
   const wanted = site.users.flatMap((user) => user.acknowledged);
   const problems: string[] = [];
@@ -204,7 +204,7 @@ function describe(
   return columns.join('  ');
 }
 
-/** Everything again, in namespaces of its own. */
+/** Runs this program again inside its own namespaces, and returns the exit code. */
 function goInside(): number {
   const refused = isolationRefused();
   if (refused !== null) refuse(usage, refused);

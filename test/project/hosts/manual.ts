@@ -17,7 +17,7 @@ import { copy } from './remote-shell.js';
 
 export interface Line {
   readonly command: string;
-  /** Null: the operator's machine. */
+  /** The host on which the command runs, or null for the operator's machine. */
   readonly host: string | null;
   readonly kind: 'ends' | 'keeps running' | 'waits';
 }
@@ -30,7 +30,7 @@ export interface Block {
 
 const textOf = (page: string): string => readFileSync(path.join(checkoutRoot, 'docs', page), 'utf8');
 
-/** The block that is not commands, but text to put into a file, and begins with these words. */
+/** Returns the `text` block that starts with `beginning`. Such a block holds the contents of a file. */
 export function textBlockOf(page: string, beginning: string): string {
   const bodies = [...textOf(page).matchAll(/^```text\n([\s\S]*?)^```/gm)].map(([, body = '']) => body);
   const found = bodies.find((body) => body.startsWith(beginning));
@@ -43,7 +43,7 @@ export function blocksOf(page: string): readonly Block[] {
   let heading = '';
   return [...text.matchAll(/^#+ (.*)$|^```(\w*)\n([\s\S]*?)^```/gm)].flatMap(([, title, language, body = '']) => {
     heading = title ?? heading;
-    // A command goes on after a backslash, and in an indented line.
+    // A backslash or an indented line continues a command.
     const lines = body.replaceAll(/\\\n|\n +/g, ' ').split('\n');
     return language === 'sh' ? [{ heading, lines: lines.filter((line) => /^[^#\s]/.test(line)).map(lineOf) }] : [];
   });
@@ -62,7 +62,7 @@ function readyLineOf(command: string): RegExp {
 
 const attemptsMax = 5;
 
-/** The checks of a workflow may refuse it on a busy machine. Only for that reason is the command repeated. */
+/** Waits for a command, and returns its output. Repeats it only if a check refused it, as happens on a busy machine. */
 async function outcomeOf(first: RunningProcess, again: () => Promise<RunningProcess>): Promise<string> {
   for (let running = first, attempts = 1; ; running = await again(), attempts += 1) {
     const { code } = await running.waitForExit(180_000);

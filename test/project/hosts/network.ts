@@ -1,13 +1,13 @@
 /**
- * Three hosts on one machine: a network namespace each, with an address of its own, on one switch. A link is cut in one
- * direction by giving the sender a hardware address that nobody has, so that packets are lost in silence, as they are where a
- * switch or a firewall fails: no connection is closed, nobody is told.
+ * Three hosts on one machine, each a network namespace with its own address, on one switch. A link is cut in one
+ * direction by giving the sender an unused hardware address for the receiver. Packets are then dropped silently and no
+ * connection is closed, as when a switch or a firewall fails.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 
 export type Host = 1 | 2 | 3;
-/** From whom to whom packets are lost. */
+/** A direction in which packets are dropped. */
 export type Cut = readonly [from: Host, to: Host];
 
 export const hosts: readonly Host[] = [1, 2, 3];
@@ -20,7 +20,7 @@ const switchName = 'quorate-switch';
 const cable = 'qhosts0';
 
 export class ThreeHosts {
-  /** Inside the namespaces of `isolated.ts`. @throws Error where this is not Linux, or not root's. */
+  /** Must be called inside the namespaces of `isolated.ts`. @throws Error unless it runs as root on Linux. */
   static create(): ThreeHosts {
     if (process.platform !== 'linux' || process.getuid?.() !== 0)
       throw new Error('three hosts on one machine are network namespaces of Linux, which only root can make');
@@ -82,7 +82,7 @@ function plug(name: string, namespace: string | undefined, port: string, address
   run('link', 'set', name, 'up');
 }
 
-/** Also what an earlier run left behind. */
+/** Deletes the namespaces, including any that an earlier run left behind. */
 function destroy(): void {
   const names = existsSync('/run/netns') ? readdirSync('/run/netns') : [];
   for (const name of names.filter((each) => each === switchName || each.startsWith(prefix))) ip('netns', 'del', name);

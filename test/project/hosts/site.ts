@@ -1,6 +1,7 @@
 /**
- * A controller and a NATS server on each of three hosts, set up by hand with static keys: `quorate auth init`, TLS, the own
- * server named first. Beside each host stands a user, whose client speaks to that host's NATS server alone and writes on and on.
+ * A controller and a NATS server on each of three hosts, set up manually with static keys (`quorate auth init`) and
+ * TLS. Each controller lists its own host's server first. Each host also has a user, whose client connects only to that
+ * host's NATS server and writes continuously.
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -25,11 +26,11 @@ const setUpTimeoutMs = 60_000;
 export interface User {
   readonly host: Host;
   readonly api: ApiClient;
-  /** Ids of all entities whose creation was acknowledged to this one. */
+  /** The ids of all entities whose creation was acknowledged to this user. */
   readonly acknowledged: readonly string[];
-  /** When the last was, in milliseconds of `performance.now()`. */
+  /** The time of the last acknowledgement, by `performance.now()`. */
   lastAt(): number;
-  /** Longest time without one since this was asked last, in milliseconds. */
+  /** Returns the longest time between acknowledgements since the previous call. */
   takeLongestGapMs(): number;
 }
 
@@ -47,7 +48,7 @@ export interface Site {
   readonly users: readonly User[];
   /** The last status that this user heard from each controller, by id. */
   heardBy(user: User): ReadonlyMap<string, Heard>;
-  /** Every entity, as this host's controller holds it. */
+  /** The ids of all entities on this host's controller. */
   idsOn(host: Host): Promise<ReadonlySet<string>>;
   logs(): string;
   end(): Promise<void>;
@@ -74,7 +75,7 @@ export async function startSite(network: ThreeHosts): Promise<Site> {
     writeFileSync(configuration, readFileSync(configuration, 'utf8').replaceAll(folder, own));
     await start(host, toolPath('nats-server'), ['-c', configuration], `nats${host}`);
     mkdirSync(path.join(own, 'data'));
-    // The own server first: as long as it lives, a controller shares the fate of its host and of no other.
+    // The local server comes first, so that a controller depends on no other host while that server runs.
     const servers = [host, ...hosts.filter((other) => other !== host)].map(urlOf).join(',');
     await start(
       host,
@@ -180,7 +181,7 @@ function writer(host: Host, api: ApiClient): Writer {
       try {
         await api.request('model.create', { kind: 'service', id, name: id }, { timeoutMs: writePatienceMs });
       } catch {
-        return; // refused, or nobody knows: nothing is promised for it
+        return; // The write was refused or its outcome is unknown, so nothing is guaranteed for it.
       }
       acknowledged.push(id);
       longestGapMs = Math.max(longestGapMs, performance.now() - lastAt);

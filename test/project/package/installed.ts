@@ -1,6 +1,6 @@
 /**
- * The package as a stranger installs it: packed, put into a folder of its own, and run with an empty HOME and a PATH on which
- * there are Node and three programs that every machine has, and neither a compiler nor anything of the checkout.
+ * Installs the package as a new user would: packed, in its own folder, and run with an empty HOME. The PATH contains
+ * only Node and three standard programs, so there is no compiler and nothing from the checkout.
  */
 import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
@@ -16,17 +16,17 @@ import {
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 export interface Installed {
-  /** Where npm put it: `bin` and `lib` are below. */
+  /** The npm prefix, which contains `bin` and `lib`. */
   readonly prefix: string;
-  /** `quorate ARGS…`, as the words of a command that knows nothing of this process's environment. */
+  /** Returns the command line that runs `quorate ARGS…` without this process's environment. */
   command(args: readonly string[]): readonly [string, ...string[]];
   start(args: readonly string[], options?: ProcessOptions): Promise<RunningProcess>;
   run(args: readonly string[]): Promise<FinishedProcess>;
 }
 
 /**
- * `registry`: by `npm install --global`, with all that comes with it. `checkout`: unpacked, with the packages that the checkout
- * has in the place of those that npm would fetch; needs no network.
+ * How the package is installed. `registry` uses `npm install --global`, which fetches the dependencies. `checkout`
+ * unpacks the archive and links the checkout's dependencies, and so needs no network.
  */
 export type Source = 'registry' | 'checkout';
 
@@ -57,7 +57,10 @@ export async function installPackage(source: Source, node = process.execPath): P
   return { prefix, ...commandsOf(all, ['quorate'], home) };
 }
 
-/** `environment`: as the words of `env`. `program`: the words that begin each command. */
+/**
+ * Builds the functions that run a program. `environment` is the arguments of `env`, and `program` is the start of each
+ * command line.
+ */
 export function commandsOf(
   environment: readonly string[],
   program: readonly string[],
@@ -82,16 +85,16 @@ export function commandsOf(
 
 export type Npm = (args: readonly string[], folder: string) => Promise<string>;
 
-/** npm, run by this Node in an environment that is given as the words of `env`. */
+/** Returns a function that runs npm with the given Node. `environment` is the arguments of `env`. */
 export async function npmOf(node: string, environment: readonly string[]): Promise<Npm> {
-  // How this machine reaches its registry is not what is tried: npm is told where its settings are.
+  // Access to the registry is not under test, so npm is given this machine's global configuration.
   const globalConfig = (await succeed('env', [...outside(), 'npm', 'config', 'get', 'globalconfig'])).trim();
   const npm = (await succeed('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim();
   const settings = ['--no-audit', '--no-fund', '--globalconfig', globalConfig];
   return (args, folder) => succeed('env', [...environment, node, npm, ...settings, ...args], installMaxMs, folder);
 }
 
-/** As from a shell that knows nothing of the checkout, whose Node would have npm look for its settings beside itself. */
+/** Arguments of `env` that hide the checkout's Node, because npm would look for its configuration next to that Node. */
 function outside(): readonly string[] {
   const searched = (process.env['PATH'] ?? '').split(path.delimiter).filter((each) => !each.includes('node_modules'));
   return ['-u', 'npm_config_globalconfig', '-u', 'npm_config_prefix', `PATH=${searched.join(path.delimiter)}`];
@@ -104,7 +107,7 @@ export async function pack(): Promise<string> {
   return path.join(folder, named.trim().split('\n').at(-1) ?? '');
 }
 
-/** Where npm would put it. */
+/** Unpacks the archive to where npm would install it, and links its dependencies. */
 async function unpack(archive: string, prefix: string): Promise<void> {
   const place = path.join(prefix, 'lib', 'node_modules', 'quorate');
   mkdirSync(path.join(place, 'node_modules'), { recursive: true });
@@ -113,7 +116,7 @@ async function unpack(archive: string, prefix: string): Promise<void> {
   const { packages } = lockSchema.parse(JSON.parse(readFileSync(path.join(checkoutRoot, 'package-lock.json'), 'utf8')));
   for (const [where, { dev }] of Object.entries(packages)) {
     const name = /^node_modules\/((?:@[^/]+\/)?[^/]+)$/.exec(where)?.[1];
-    // A checkout cannot do without it, and so names it among its tools too.
+    // better-sqlite3 is needed at run time, but is marked `dev` because the checkout also lists it as a dev dependency.
     if (name === undefined || (dev === true && name !== 'better-sqlite3')) continue;
     const link = path.join(place, 'node_modules', name);
     mkdirSync(path.dirname(link), { recursive: true });

@@ -1,4 +1,4 @@
-/** A new user's first steps with the package: ask its version, start a controller, look at it, write, stop it. */
+/** A new user's first steps with the package: print the version, start a controller, inspect it, write, and stop it. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -10,7 +10,7 @@ import type { Installed } from './installed.js';
 
 const waitMs = 60_000;
 
-/** @throws where anything is not as it should be. */
+/** @throws if any step fails. */
 export async function firstSteps(installed: Installed): Promise<void> {
   const { version } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8')) as { version: string };
   expect((await installed.run(['--version'])).stdout.trim(), `quorate ${version}`, 'the version');
@@ -48,7 +48,7 @@ export async function firstSteps(installed: Installed): Promise<void> {
   await nats.stop();
 }
 
-/** The demo: three controllers become a cluster, and all of it ends with it. @throws where it does not. */
+/** Runs the demo. @throws unless three controllers form a cluster and the demo then exits cleanly. */
 export async function demo(installed: Installed): Promise<void> {
   const running = await installed.start(['demo', '--headless']);
   await running.waitForLog('3 of 3 voters', waitMs);

@@ -1,4 +1,4 @@
-/** `npm run package`: packs, installs globally into a folder of its own, and tries what comes out. */
+/** `npm run package`: packs the package, installs it globally into a temporary prefix, and tests the installation. */
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { readOptions } from '../../support/options.js';

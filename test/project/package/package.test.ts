@@ -1,4 +1,4 @@
-/** The package runs by itself. Installed by npm, with the demo: `npm run package`. */
+/** The packed package runs outside the checkout. `npm run package` also tests a real npm installation and the demo. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';

@@ -1,4 +1,4 @@
-/** The package as a dependency of somebody's project: the library of a router, and the command through npx. */
+/** Tests the package as a dependency of a user's project: the router library, and the command through npx. */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -9,10 +9,10 @@ import { firstSteps } from './journey.js';
 
 const program = `import { connectRouter } from 'quorate'; if (typeof connectRouter !== 'function') process.exit(1);`;
 
-/** Installed from an archive, then again from the lock file, as a build machine without a compiler does. @throws where it fails. */
+/** Installs from an archive, and then again from the lock file, as a build machine without a compiler does. */
 export async function installFromArchive(node: string): Promise<void> {
   const project = await projectWith(node, await pack());
-  // A router's project runs the scripts of its packages, and does without SQLite where that cannot be compiled.
+  // A router's project may run install scripts, and must work without SQLite if that cannot be compiled.
   for (const how of [['ci'], ['ci', '--ignore-scripts']]) {
     rmSync(path.join(project.folder, 'node_modules'), { recursive: true });
     await project.npm(how, project.folder);
@@ -21,7 +21,7 @@ export async function installFromArchive(node: string): Promise<void> {
   await runMainJob(project);
 }
 
-/** From the last commit of this checkout, which npm clones and builds. @throws where it fails. */
+/** Installs from the last commit of this checkout, which npm clones and builds. */
 export async function installFromGit(node: string): Promise<void> {
   const project = await projectWith(node, `git+file://${checkoutRoot}`, ':/usr/bin:/bin');
   await loadLibrary(project, node);
@@ -30,12 +30,12 @@ export async function installFromGit(node: string): Promise<void> {
 
 interface Project {
   readonly folder: string;
-  /** As the words of `env`. */
+  /** The arguments of `env`. */
   readonly environment: readonly string[];
   readonly npm: Npm;
 }
 
-/** @param searched more folders of programs, for git and for the packages that build the program. */
+/** @param searched a suffix for PATH, with the folders that git and the build need. */
 async function projectWith(node: string, quorate: string, searched = ''): Promise<Project> {
   const home = temporaryDirectory('home');
   const folder = path.join(home, 'project');
@@ -58,7 +58,7 @@ async function loadLibrary({ folder }: Project, node: string): Promise<void> {
 async function runMainJob({ folder, environment, npm }: Project): Promise<void> {
   const said = await npm(['exec', '--', 'quorate', 'version'], folder);
   if (!said.startsWith('quorate ')) throw new Error(`npx quorate version says ${said}`);
-  // npx starts this file, and stays between it and the signals of the test.
+  // Run the file that npx would start directly, because npx would intercept the test's signals.
   const command = path.join(folder, 'node_modules', '.bin', 'quorate');
   await firstSteps({ prefix: folder, ...commandsOf(environment, [command], folder) });
 }

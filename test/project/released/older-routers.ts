@@ -1,4 +1,7 @@
-/** Routers of a released version under a controller that holds configs: they miss no change, do not differ, and count as `received`. */
+/**
+ * Runs routers of a released version against a controller whose model has configs. They must miss no change, must not
+ * be found to differ, and must count as `received`.
+ */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -15,7 +18,7 @@ const waitMs = 60_000;
 /** Python's `json.dumps` writes these numbers, and sorts these keys, differently from RFC 8785. */
 const data = { rates: [0.00001, 1.5e-7, -2e-12, 0.5], '\ufb33': 1, '😀': 2 };
 
-/** Returns what a router with the whole model must have been told. */
+/** Writes configs and other entities. Returns the changes that a router with the whole model must report. */
 async function writeConfigs({ api }: TestCluster): Promise<readonly string[]> {
   const create = (kind: string, id: string, spec: Record<string, unknown>) =>
     api.request('model.create', { kind, id, name: id, spec });
@@ -48,7 +51,7 @@ async function checkWait(cluster: TestCluster, newer: RouterClient, older: numbe
   }
 }
 
-/** @param dist of the older build @throws if a router fails */
+/** Runs the checks. `dist` is the folder of the older build. @throws if a router fails. */
 export async function checkOlderRouters(dist: string): Promise<void> {
   const older: { connectRouter: typeof connectRouter } = await import(
     pathToFileURL(path.join(dist, 'messaging', 'index.js')).href
@@ -93,7 +96,7 @@ export async function checkOlderRouters(dist: string): Promise<void> {
   // A controller that has just started compares the hash of every router's model with its own.
   await cluster.restart('n1');
   await allInSync('the routers to be verified');
-  // Two routers that differ make the leader begin a new timeline, on which they are in sync again.
+  // Check the epoch too: if two routers differ, the leader begins a new timeline, on which they are in sync again.
   if (differing.size > 0 || whole.model.position?.timeline.epoch !== 1)
     throw new Error(`routers were found to differ: ${[...differing].join(', ')}`);
   console.log(

@@ -1,6 +1,7 @@
 /**
- * The promises of every release hold. Its folder has its names, flags and fields (`surface.json`), the data that it left on disk
- * (`stored.tar.gz`), and its answers to a script (`replay.json`). A promise that has to go is deprecated first, and still works.
+ * Tests compatibility with every release. The folder of a release has its names, flags and fields (`surface.json`), the
+ * data that it left on disk (`stored.tar.gz`), and its answers to a script (`replay.json`). A feature that is to be
+ * removed is deprecated first, and keeps working meanwhile.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -17,7 +18,7 @@ const file = (name: string): string => path.join(checkoutRoot, 'test', 'project'
 
 const releases = readdirSync(file('.')).filter((name) => /^\d+\.\d+\.\d+$/.test(name));
 
-/** Since 0.3.0 an import takes the config types of OpenZiti, so it no longer lists them as left out. */
+/** Since 0.3.0, an import includes the config types of OpenZiti, so it does not list them as left out. */
 const isTakenNow = (difference: string): boolean => /\.leftOut\.\d+: was \{"kind":"config type",/.test(difference);
 
 for (const release of releases)
@@ -57,7 +58,7 @@ test('a program written for the first release compiles, and does what it did', a
 
 test('data of every release opens whole: voters, half a join, a standalone controller, a router, keys, exports', async (t) => {
   t.timeout(600_000);
-  // The stored files name a port. Where something else has it (another run of this test, say), this one waits.
+  // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
   const { code, stdout, stderr } = await eventually(
     async () => {
       const finished = await runProcess('bash', [file('open.sh'), checkoutRoot], { timeoutMs: 500_000 });

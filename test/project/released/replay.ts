@@ -27,7 +27,7 @@ interface Step {
   readonly typesOnly?: true;
   /** The first release that has this command or flag. */
   readonly since?: string;
-  /** A release that answered wrongly, against the promise of the one before it. */
+  /** A release whose answer was incompatible with the previous release. The step is skipped for it. */
   readonly brokenIn?: string;
 }
 
@@ -75,7 +75,7 @@ export interface Answer {
   readonly json: readonly unknown[];
 }
 
-/** Keys of times, positions and sentences for people, which may differ in any run or release. */
+/** Keys of times, positions and human-readable text, whose values may differ in any run or release. */
 const freeKeys = /^(?:createdAt|updatedAt|tookMs|position|message|remedy|details|why|source|notes)$/;
 
 function reduced(value: unknown, keepsValues: boolean): unknown {
@@ -86,7 +86,7 @@ function reduced(value: unknown, keepsValues: boolean): unknown {
   return Object.fromEntries(entries);
 }
 
-/** A document is either indented or takes one line. */
+/** Parses consecutive JSON documents, each of which is either indented or on one line. */
 function documentsIn(text: string): readonly unknown[] {
   return text.split(/^(?=\{)/m).flatMap((part) => (part.startsWith('{') ? [JSON.parse(part)] : []));
 }

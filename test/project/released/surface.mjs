@@ -1,7 +1,10 @@
 #!/usr/bin/env node
-// What each kept release promised, and whether a checkout still keeps it. Plain Node, no packages. The checkout must be built (npm run setup).
-//   node surface.mjs CHECKOUT                  exit 1 and a line for each thing that is gone or changed against a */surface.json; additions are fine
-//   node surface.mjs CHECKOUT --write VERSION  keeps the surface of a new release, as VERSION/surface.json; never writes over one
+// Checks that a checkout still has the public surface of each kept release. Needs only Node, but the checkout must be
+// built (npm run setup).
+//   node surface.mjs CHECKOUT                  prints each item of a */surface.json that is gone or changed, and then
+//                                              exits with 1. Additions are allowed.
+//   node surface.mjs CHECKOUT --write VERSION  saves the surface of a new release as VERSION/surface.json, unless that
+//                                              file exists.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -23,7 +26,10 @@ const node = existsSync(ownNode) ? ownNode : process.execPath;
 const run = (...args) =>
   execFileSync(node, args, { encoding: 'utf8', env: { ...process.env, COLUMNS: '100', NO_COLOR: '1' } });
 
-/** Commands as `quorate man` tells them: { "members join": { "usage": "members join ID [options]", "--role ROLE": "default: voter" } } */
+/**
+ * The commands, parsed from `quorate man`. For example: `{ "members join": { "usage": "members join ID [options]",
+ * "--role ROLE": "default: voter" } }`
+ */
 function commands() {
   const found = {};
   const [, ...parts] = run(inside('dist/packed/quorate.js'), 'man')
@@ -49,7 +55,10 @@ function packageOf(name) {
   return /^npm:(.+)@[^@]+$/.exec(dependencies[name] ?? '')?.[1] ?? name;
 }
 
-/** Declarations that stand in a .d.ts, by name, without comments: one line each, so that a new member is no change. */
+/**
+ * The declarations of a .d.ts file by name, without comments. Each is split into lines, so that a new member does not
+ * count as a change.
+ */
 function declarations(file) {
   const text = readFileSync(file, 'utf8')
     .replace(/\/\*[\s\S]*?\*\//g, '')
@@ -82,7 +91,10 @@ function declarations(file) {
   return { ...all, ...own };
 }
 
-/** Lines, each with the names that it stands under. Not what is within schemas: their fields are in docs/protocol.md and docs/json.md. */
+/**
+ * Splits a declaration into lines, each prefixed with the names that enclose it. The contents of schemas are left out,
+ * because their fields are in docs/protocol.md and docs/json.md.
+ */
 function lines(statement) {
   const isSchema = /^export declare const \w+: z\./.test(statement);
   const deepest = isSchema ? 0 : statement.includes('z.Zod') ? 2 : Number.POSITIVE_INFINITY;
@@ -105,7 +117,10 @@ function lines(statement) {
     });
 }
 
-/** Rows of the tables of a document, whose first cell is `code`: by headings and that cell, with the cells that `keep` names. */
+/**
+ * The table rows of a document whose first cell is `code`, keyed by their headings and that cell. `keep` selects the
+ * cells to compare.
+ */
 function tables(name, keep) {
   const found = {};
   const at = [];
@@ -157,20 +172,22 @@ function surface() {
 }
 
 /**
- * Differences that were tried with both versions, and break nothing. Each says what the new form must still be, so that a further change is noticed.
- * A difference that breaks a program or a script does not belong here.
+ * Differences that were tested with both versions, and break nothing. Each entry specifies the new form, so that a
+ * further change is detected. A difference that breaks a program or a script does not belong here.
  */
 const explained = [
-  // 0.2.0 described a default that broke scripts of 0.1.0, whose wording and behaviour are back. replay.ts tests that behaviour.
+  // 0.2.0 documented a default that broke scripts for 0.1.0. The wording and behaviour are those of 0.1.0, which
+  // replay.ts tests.
   {
     where: 'commands › COMMON OPTIONS › --context NAME',
     holds: (was, is) =>
       was.includes('unless a config file names the cluster') &&
       is === 'default: the one in use, if there is no config file; env: QUORATE_CONTEXT',
   },
-  // Optional fields at the end of a Raft message: the old ones keep their places, and code without the new ones compiles.
+  // Optional fields were added at the end of a Raft message. The old fields keep their positions, and old code
+  // compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
-  // More types of events: the old ones are all there.
+  // Event types were added, and all old ones remain.
   {
     where: 'exports › clusterEventTypes',
     holds: (was, is) => was.match(/'[^']+'/g).every((type) => is.includes(type)),
@@ -187,7 +204,9 @@ const explained = [
 ];
 const isExplained = (where, was, is) => explained.some((each) => each.where === where && each.holds(was, is));
 
-/** What of `before` is missing in `after`. Texts are compared by their parts, so that a new choice of several is no change. */
+/**
+ * Yields what `after` lacks of `before`. Texts are compared part by part, so that a new alternative is not a change.
+ */
 function* gone(before, after, where) {
   if (after === undefined) yield `gone     ${where}`;
   else if (Array.isArray(before)) {

@@ -1,4 +1,7 @@
-/** `npm run faults upgrade`: members, routers and commands of a released version beside those of this one, in simulated and real clusters. */
+/**
+ * `npm run faults upgrade`: mixes members, routers and commands of a released version with those of this one, in
+ * simulated and real clusters.
+ */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -81,7 +84,9 @@ async function real(dist: string): Promise<void> {
   await load.progress(writesBetween);
   await cluster.restart('r1', newer);
 
-  /** As docs/upgrades.md says: followers first, the leader last. */
+  /**
+   * Restarts `count` members with another build, in the order of docs/upgrades.md: followers first, the leader last.
+   */
   const change = async (launch: Launch, count: number): Promise<void> => {
     const isDone = new Set<string>();
     while (isDone.size < count) {
@@ -118,7 +123,7 @@ async function real(dist: string): Promise<void> {
   await commands();
   console.log('all upgraded');
   if (after === before) {
-    // No feature of the new version is in use, so the way back stays open.
+    // No feature of the new version is in use, so a downgrade is still possible.
     await change(older, 3);
     await change(newer, 3);
     console.log('taken back, and upgraded again');

@@ -24,7 +24,7 @@ test('an unknown argument is a usage error', async (t) => {
   t.regex(stderr, /unknown argument --nonsense\nusage:/);
 });
 
-/** Waits until all `count` of its kind are there, and then wants the lock at the same moment as they. */
+/** Returns a program that waits until `count` copies of it are running, so that all compete for the lock at once. */
 function lockedProgram(lock: string, journal: string, barrier: string, count: number): string {
   return [
     `const { withLock } = await import(${JSON.stringify(lockModule)});`,

@@ -1,4 +1,4 @@
-/** Routers keep their model when another cluster appears under its name, until an operator decides. */
+/** Routers keep their model when another cluster appears under the same name, until an operator decides. */
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -70,7 +70,7 @@ test('routers wait for their own cluster, and follow another only after an adopt
 
   await swapDirectory(cluster, 'first');
   await create(cluster, 'new');
-  // A higher epoch alone must not win the routers.
+  // A higher epoch alone must not make the routers follow the new cluster.
   await eventually(() => cluster.run({ workflow: 'rollback' }), { what: 'a rollback', timeoutMs: slowMs });
   await create(cluster, 'newer');
   await cluster.waitUntil(isNotFollowed, 'the alarm', slowMs);

@@ -1,4 +1,4 @@
-/** A controller that was away when the members changed, and is alone when it comes back. */
+/** A controller that was down during a membership change, and is alone when it returns. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

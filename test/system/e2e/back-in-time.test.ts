@@ -59,8 +59,9 @@ test.serial('a member whose clock was once years ahead comes back on an empty di
 const raftOf = async (node: string) => (await cluster.api.request('status.get', {}, { node })).raft;
 
 /**
- * n1 and n2 commit a write. Then n2 goes back, and commits others with n3. Returns whether both sides used the same term.
- * After a further election, n1 would refuse the others' entries, and only `quorate recover` could bring the cluster back.
+ * n1 and n2 commit a write. Then n2 is rolled back, and commits other writes with n3. Returns whether both sides used
+ * the same term. After a further election, n1 would reject the entries of n2 and n3, and only `quorate recover` could
+ * bring the cluster back.
  */
 async function diverge(): Promise<boolean> {
   const { dataDirectory } = cluster.node('n2');

@@ -1,4 +1,6 @@
-/** The same start command on every machine makes one cluster; `npm run faults kill -- --starts 100` does so more often. */
+/**
+ * The same start command on every machine forms one cluster. `npm run faults kill -- --starts 100` repeats this test.
+ */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';

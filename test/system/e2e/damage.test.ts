@@ -1,4 +1,4 @@
-/** Damage that real controllers meet: bytes of their files are changed, while they run or while they are stopped. */
+/** Corrupts the files of real controllers, while they run or while they are stopped. */
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -8,7 +8,10 @@ import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
-/** Changes one byte of each entry's data from `from` on (of a stopped controller); the checksums stay. Returns how many. */
+/**
+ * In a stopped controller's log, changes one byte of each entry that matches the SQL condition `which`, without
+ * updating the checksum. Returns the number of changed entries.
+ */
 function spoilEntries(directory: string, which: string): number {
   const database = new Database(path.join(directory, 'raft.db'));
   try {
@@ -34,7 +37,7 @@ function spoilPages(file: string): void {
   }
 }
 
-/** Up to where the model of a stopped controller has applied, and what its log says to be committed. */
+/** Reads the applied index and the commit index from the files of a stopped controller. */
 function positionsIn(directory: string): { readonly applied: number; readonly commit: number } {
   const read = (file: string, sql: string): unknown => {
     const database = new Database(path.join(directory, file));
@@ -76,7 +79,8 @@ test.serial(
     const spoilt = spoilEntries(directory, `idx > ${commit}`);
     t.true(spoilt > 0, 'the last write came with a commit index that it was not part of');
 
-    // The two that are left are a majority, and neither may lead: one has forgotten what it acknowledged, the other never had it.
+    // The two followers are a majority, but neither may lead: one has lost entries that it acknowledged, and the other
+    // never had them.
     await cluster.restart(one);
     await cluster.restart(other);
     await cluster.waitUntil(() => alarmOf(one, 'log-damaged') !== undefined, `${one} to say what it has lost`);
@@ -112,7 +116,7 @@ test.serial(
     });
     for (let number = 0; number < 60; number += 1) await write(`entity-${number}`);
     const [damaged = ''] = await cluster.followers();
-    // So that what it holds is read from the file, and not from memory.
+    // Restart the member, so that it reads its model from the file instead of from memory.
     await cluster.restart(damaged);
     await cluster.settles();
     spoilPages(path.join(cluster.node(damaged).dataDirectory, 'model.db'));
@@ -151,7 +155,8 @@ test.serial(
     const load = startLoad(cluster.api, 4, { label: 'committed' });
     const [damaged = ''] = await cluster.followers();
     const directory = cluster.node(damaged).dataDirectory;
-    // Killed between two commits of its model: then there is something committed that it has to read from its log.
+    // Kill the member until its model is behind its commit index, so that it has to read a committed entry at its
+    // start.
     for (;;) {
       await load.progress(30);
       await cluster.kill(damaged);

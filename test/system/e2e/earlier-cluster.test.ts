@@ -1,4 +1,7 @@
-/** A controller on an empty volume begins no cluster while there is a sign of an earlier one, until an operator says so. */
+/**
+ * A controller on an empty volume founds no cluster while there is evidence of an earlier one, until an operator
+ * decides.
+ */
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import test from 'ava';
 import { callQuorate } from '../../support/cli.js';

@@ -1,4 +1,4 @@
-/** Events of real controllers: one publisher, no change missing, and the names that readers of OpenZiti's events know. */
+/** Events of real controllers have one publisher, include every change, and use the names of OpenZiti's events. */
 import test from 'ava';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
@@ -69,7 +69,7 @@ test.serial('every change is published, also those that the leader had not publi
   t.true(publishers.has(killed));
   t.is(publishers.size, 2, 'the leader alone publishes: one before the kill, one after it');
 
-  // The next leader knows who changed what, and all members agree on that, the restarted one too.
+  // The next leader has the history of the changes and their authors, even if it is the restarted member.
   await cluster.restart(killed);
   await cluster.settles();
   await cluster.transfer(killed);

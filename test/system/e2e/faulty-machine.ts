@@ -9,7 +9,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { Job } from '../../../node/storage/snapshots/worker.js';
 
-/** Sleeps with the whole process, as a disk or a scheduler would make it. */
+/** Blocks the whole process, as a slow disk or a busy scheduler would. */
 function block(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
 }
@@ -17,7 +17,10 @@ function block(durationMs: number): void {
 /** Enough for some entries of the log, and far less than a copy of the model. */
 const forTheLogBytes = 1 << 20;
 
-/** Takes the room of the small disk around the data directory, once, if the test has put a file `shrink` there. */
+/**
+ * If the test has created the file `shrink` on the small disk of the data directory, shrinks that disk once, so that it
+ * is almost full.
+ */
 function shrinkIfMarked(dataDirectory: string): void {
   const disk = path.dirname(dataDirectory);
   if (!fs.existsSync(path.join(disk, 'shrink'))) return;
@@ -42,7 +45,8 @@ switch (process.env['QUORATE_TEST_MACHINE']) {
     break;
   }
   case 'full-at-switch': {
-    // A test in another process could not hit this moment: the backup is written, and the restored model is not begun.
+    // Shrink the disk after the backup is written and before the restored model is built. The test's own process could
+    // not hit this moment.
     const { postMessage } = Worker.prototype;
     Worker.prototype.postMessage = function (job: Job) {
       if (job.job === 'make-restored-model') shrinkIfMarked(process.argv[process.argv.indexOf('--data-dir') + 1] ?? '');
@@ -56,7 +60,7 @@ switch (process.env['QUORATE_TEST_MACHINE']) {
     break;
   }
   case 'busy':
-    // Hardly ever there to answer.
+    // Block the process almost all the time, so that it answers late.
     setInterval(() => block(300), 5).unref();
     break;
   default:

@@ -1,4 +1,4 @@
-/** Two clusters of one name never become one: the later one is refused, or stands aside. Real processes. */
+/** Two clusters with the same name never merge: the later one is refused, or stands aside. Real processes. */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Alarm } from '../../../messaging/index.js';
@@ -9,7 +9,7 @@ import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-/** A busy machine may have a slow disk. */
+/** Drops the alarm `disk-slow`, which a busy test machine may raise. */
 const withoutLoad = (alarms: readonly Alarm[]) => alarms.filter(({ code }) => code !== 'disk-slow');
 
 test('a controller that began a cluster of its own elsewhere does not start beside this one; heard all the same, it stays apart', async (t) => {
@@ -37,7 +37,7 @@ test('a controller that began a cluster of its own elsewhere does not start besi
   t.regex(refused.stderr, /already exists: n1, n2 .*\(cluster-exists\)/);
   t.regex(refused.stderr, /quorate reset --data-dir .*quorate members join n9/);
 
-  // Where two networks become one while both clusters run, nobody is asked.
+  // If two networks merge while both clusters are running, no check at start-up can refuse either of them.
   const beside = await startQuorate(argumentsFor(elsewhere.url), { name: 'n9' });
   await beside.waitForLog('"message":"started"');
   await elsewhere.restart(`cluster { name: one, listen: "127.0.0.1:-1", routes: ["${here.clusterUrl}"] }`);
@@ -81,7 +81,7 @@ test('a controller that began a cluster of its own elsewhere does not start besi
     'nobody to tell of it any more, neither who leads nor who led',
   );
 
-  // The advice of the refusal, followed to its end.
+  // Follow the advice in the refusal to its end.
   const reset = await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n9']);
   t.is(reset.code, 0, reset.stderr);
   const blank = await startQuorate(argumentsFor(here.url), { name: 'n9' });

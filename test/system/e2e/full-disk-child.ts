@@ -1,6 +1,6 @@
 /**
- * Controllers whose disks fill up and get room again, in a mount namespace of its own: see full-disk.test.ts. Throws where
- * something does not hold, and says as JSON what it saw.
+ * Runs controllers whose disks fill up and are freed again. full-disk.test.ts starts this program in its own mount
+ * namespace. It throws if a check fails, and prints its observations as JSON.
  */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { eventually } from '../../support/wait.js';
 import { type BackupFile, ended, fileAt, stage } from '../restore/support.js';
 import { startLoad } from './load.js';
 
-/** With this much room, a controller lays out its write-ahead log in advance, and the doctor finds enough free space. */
+/** With this much space, a controller preallocates its write-ahead log, and the doctor finds enough free space. */
 const roomyBytes = 300 << 20;
 const diskBytes = 24 << 20;
 const timeoutMs = 90_000;
@@ -67,7 +67,9 @@ const write = (
     { timeoutMs, requestId },
   );
 
-/** Full disks are answered at once, not waited for: so it is asked again, under one request id, until there is room. */
+/**
+ * Retries a write under one request id until there is space, because the cluster refuses at once while disks are full.
+ */
 async function writeWithRoom(cluster: TestCluster): Promise<void> {
   await eventually(async () => (await refusal(write(cluster, 'after', 5_000, 0, 'after-there-is-room'))) === 'done', {
     what: 'a write with room',
@@ -86,7 +88,7 @@ const isFull = (code: string): boolean => code === 'storage-full';
 
 let fillers = 0;
 
-/** Large writes, so that the write-ahead logs have no page left soon. Returns their number. */
+/** Makes large writes until one is refused, which soon exhausts the write-ahead logs. Returns the number of writes. */
 async function writeUntilRefused(cluster: TestCluster, isEnough: (code: string) => boolean = isFull) {
   for (let number = 0; ; number += 1) {
     assert.ok(number < 5_000, 'the disk is full some time');
@@ -129,7 +131,8 @@ async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
   );
   assert.equal(held.entity.id, first?.id, 'it serves what it holds');
   assert.ok(cluster.node(leader).isRunning());
-  // Long enough for retries, elections that it must not begin, and compaction elsewhere.
+  // Run long enough for retries, for compaction on the other members, and for the full member to start a wrong
+  // election.
   const term = Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
   await load.progress(120);
   assert.equal(
@@ -149,8 +152,8 @@ async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
 }
 
 /**
- * The disks fill up one after the other. With the second the cluster takes no writes: they are refused at once, and the
- * status says so. Reads are served until the last, also by a leader that was elected among full disks.
+ * The disks fill up one after another. Once two are full, writes are refused at once, and the status reports it. Reads
+ * are served throughout, even by a leader that was elected while the disks were full.
  */
 async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void> {
   await write(cluster, 'before', timeoutMs);
@@ -165,7 +168,7 @@ async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void>
   await cluster.waitUntil((all) => all.get(last)?.raft?.role === 'leader', `${last}, which has room, to lead`);
   for (let number = 0; number < 5; number += 1) {
     const began = performance.now();
-    // Far from the time that a client would wait.
+    // The refusal must come long before the client's timeout.
     assert.equal(await refusal(write(cluster, `refused-before-${number}`, timeoutMs)), 'storage-full');
     assert.ok(performance.now() - began < timeoutMs / 2, 'it is refused at once');
     await read();
@@ -195,7 +198,7 @@ async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void>
   );
   assert.ok(refusals.includes('storage-full'), refusals.join());
   assert.ok(['n1', 'n2', 'n3'].every((id) => cluster.node(id).isRunning()));
-  // An election among full disks, too.
+  // An election must also succeed while the disks are full.
   const leader = await cluster.leader();
   await cluster.kill(leader);
   await read();
@@ -206,7 +209,7 @@ async function oneAfterTheOther({ cluster, disks }: OnSmallDisks): Promise<void>
   await cluster.waitUntil(() => !['n1', 'n2', 'n3'].some((id) => alarmed(cluster, id)), 'no alarm any more');
 }
 
-/** Status, its exit code and the readiness of each controller agree: nothing can be written, and why. */
+/** Checks that `quorate status`, its exit code and each controller's readiness all report that writes fail, and why. */
 async function saysNoWrites(cluster: TestCluster, full: readonly string[]): Promise<void> {
   const common = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   // On a busy machine there may be an election just now.
@@ -230,7 +233,7 @@ async function saysNoWrites(cluster: TestCluster, full: readonly string[]): Prom
   });
 }
 
-/** A change that would leave fewer who can store is not begun. */
+/** Checks that a removal is refused if it would leave too few voters that can store entries. */
 async function removalIsRefused(cluster: TestCluster, id: string): Promise<void> {
   const plan = await cluster.api.request('operation.plan', { workflow: 'remove', node: id }, { timeoutMs });
   const failed = plan.findings.filter(({ outcome }) => outcome === 'fail');
@@ -311,8 +314,8 @@ async function standaloneIsFull({ cluster, disks }: OnSmallDisks): Promise<void>
 }
 
 /**
- * A restore whose switch finds no room for the new model, on these controllers: the room goes when they begin to write it.
- * Answers who ended over it.
+ * Starts a restore during which the disks of the controllers `whom` fill up, just as they begin to write the new model.
+ * Waits until these controllers have stopped, and returns their ids.
  */
 async function restoreWithoutRoom(
   { cluster, disks }: OnSmallDisks,
@@ -321,12 +324,12 @@ async function restoreWithoutRoom(
 ): Promise<readonly string[]> {
   const markOf = (id: string): string => path.join(disks.get(id)?.directory ?? '', 'shrink');
   for (const id of whom) writeFileSync(markOf(id), '');
-  // A check refuses it during an election, and a new leader needs the file again.
+  // Retry with staging, because a check refuses the restore during an election, and a new leader needs the file again.
   const options = { requestId: `without-room-${whom.join('-')}`, timeoutMs };
   const start = async () => cluster.api.request('operation.start', await stage(cluster.api, file), options);
   await eventually(start, { what: 'the restore to begin', timeoutMs });
   const running = (): readonly string[] => whom.filter((id) => cluster.node(id).isRunning());
-  // If the majority ends before the last member hears that the restore is committed, that member never begins it.
+  // If the majority exits before the last member learns that the restore is committed, that member never begins it.
   const isLeftAlone = (id: string): boolean =>
     whom.length > 1 &&
     running().length === 1 &&
@@ -346,7 +349,10 @@ async function restoreWithoutRoom(
   return whom;
 }
 
-/** The disk is full when the restored model is to take its place: that member ends, says why, and goes on when there is room. */
+/**
+ * If its disk is full when it switches to the restored model, a member exits with the reason. It continues the restore
+ * when it is started with free space.
+ */
 async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   const { cluster, disks } = all;
   for (const disk of disks.values()) disk.resize(roomyBytes);
@@ -360,7 +366,7 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   const file = fileAt(kept);
   const expected = await services(leader);
 
-  // One: the others go on with the restore, and it takes part as soon as it is started again.
+  // One full disk: the other members finish the restore, and this member catches up after a restart.
   await write(cluster, 'lost-1', timeoutMs);
   const [one = ''] = await restoreWithoutRoom(all, file, (await cluster.followers()).slice(0, 1));
   const first = await ended(cluster.api, `without-room-${one}`, timeoutMs);
@@ -370,7 +376,7 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
   await cluster.agrees(timeoutMs);
   assert.deepEqual(await services(one), expected);
 
-  // All: the model is what it was until there is room, on each of them, and then the restored one.
+  // All disks full: each member keeps its old model until it has space, and then switches to the restored one.
   await write(cluster, 'lost-2', timeoutMs);
   await restoreWithoutRoom(all, file, [...disks.keys()]);
   for (const [id, disk] of disks) {

@@ -1,4 +1,4 @@
-/** Disks that fill up under running controllers: small file systems of the test's own, real processes. */
+/** Disks fill up under real controller processes, which run on small file systems that the test creates. */
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { ownMounts, startInOwnMounts } from '../../support/small-disk.js';

@@ -29,7 +29,7 @@ test.serial('after the leader was killed and all were restarted, every member te
   await cluster.settles();
 
   await recorded('peer.connected');
-  // Also the one that was away, which nobody told live.
+  // The member that was down must also have the events that it missed.
   const elected = async (node: string) => {
     const { events } = await cluster.api.request('history.list', { since: began, kinds: ['election'] }, { node });
     return events.find((event) => event.namespace === 'cluster' && event.eventType === 'writes.resumed');

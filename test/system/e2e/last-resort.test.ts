@@ -1,4 +1,4 @@
-/** A fleet is its own backup of last resort: the way back from one router, as docs/routers.md describes it. */
+/** Routers are the backup of last resort: restores a cluster from one router, as docs/routers.md describes. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';

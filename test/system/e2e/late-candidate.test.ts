@@ -3,7 +3,7 @@ import { subjectsOf } from '../../../messaging/subjects.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
-/** A little less than three waits of a quarter of a second. */
+/** A plan that retries its probe of the candidate takes at least this long: almost three waits of 250 ms. */
 const askedForMs = 700;
 
 test('a candidate that was heard just now is asked again where nobody answers for it; one that was not heard is not', async (t) => {
@@ -16,7 +16,7 @@ test('a candidate that was heard just now is asked again where nobody answers fo
     return performance.now() - beganAt;
   };
   await eventually(async () => (await planJoin('n8')) < askedForMs, { what: 'a plan without waits' });
-  // The test plays a blank controller, of whose subscriptions the NATS servers do not know yet.
+  // The test impersonates a blank controller whose subscriptions have not reached the NATS servers yet.
   const status = await api.request('status.get', {}, { node: 'n1' });
   const played = { ...status, node: 'n9', name: 'n9', state: 'blank', clusterId: null, raft: null, position: null };
   connection.publish(subjectsOf(cluster.name).status('n9'), JSON.stringify(played));

@@ -1,4 +1,4 @@
-/** Writers that never stop: they remember what was acknowledged, and how long no write was. */
+/** Clients that write continuously. They record the acknowledged writes, and the longest gap between them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
@@ -12,9 +12,9 @@ export interface Acknowledged {
 
 export interface Load {
   readonly acknowledged: readonly Acknowledged[];
-  /** Refusals that say more than "try again": there should be none. */
+  /** Errors other than those that call for a retry. There should be none. */
   readonly failures: readonly string[];
-  /** Resolves when so many more writes were acknowledged. */
+  /** Resolves when this many more writes have been acknowledged. */
   progress(writes: number): Promise<void>;
   /** Longest time without any acknowledgement since the last call, in milliseconds. */
   longestGapMs(): number;
@@ -22,7 +22,7 @@ export interface Load {
 }
 
 export interface LoadOptions {
-  /** Begins each id; default `load`. */
+  /** The prefix of each id; `load` by default. */
   readonly label?: string;
   /**
    * Pause between an answer and the next request. By default it is short while the test waits for writes, and longer while it
@@ -31,7 +31,10 @@ export interface LoadOptions {
   readonly pauseMs?: number;
 }
 
-/** `writers` clients, at most one request each under way. A request is retried under its own id until it is answered. */
+/**
+ * Starts `writers` clients, each with one request in flight. A request is retried with the same id until it is
+ * answered.
+ */
 export function startLoad(api: ApiClient, writers: number, { label = 'load', pauseMs }: LoadOptions = {}): Load {
   const acknowledged: Acknowledged[] = [];
   const failures: string[] = [];

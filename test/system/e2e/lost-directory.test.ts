@@ -1,4 +1,4 @@
-/** The files of a running controller are deleted or replaced, or it can open no more of them. */
+/** The files of a running controller are deleted or replaced, or the controller runs out of file descriptors. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';

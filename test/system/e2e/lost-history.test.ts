@@ -1,4 +1,4 @@
-/** A cluster whose controllers all came back from older copies. The routers that ran meanwhile take its model again. */
+/** All controllers are restarted from older copies. The routers that kept running must reload the cluster's model. */
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -18,7 +18,7 @@ async function createServices(cluster: TestCluster, ...names: readonly string[])
   return position;
 }
 
-/** Both routers stand where the model stands, and are said to. */
+/** Waits until both routers have reached `position`, and are reported as in sync. */
 async function followed(cluster: TestCluster, position: Position): Promise<void> {
   await eventually(
     async () => {
@@ -92,7 +92,7 @@ test.serial('all controllers came back from older copies: routers that were ahea
     return entities.flatMap(({ kind, name }) => (kind === 'service' ? [name] : [])).sort();
   };
   t.deepEqual(await services(), [...reused, 'kept', 'new']);
-  // The advice, followed to its end.
+  // Follow the alarm's advice to its end.
   await quorate('restore', newest, '--yes', '--i-understand', cluster.name);
   t.deepEqual(await services(), ['kept', 'lost-1', 'lost-2', 'lost-3', 'lost-4']);
   await cluster.waitUntil(() => !alarmsOf(cluster).includes('history-lost'), 'the end of the alarm', slowMs);

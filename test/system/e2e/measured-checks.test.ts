@@ -1,6 +1,6 @@
 /**
- * The checks of a join on real controllers: each candidate has one fault, and exactly the check for it does not pass.
- * `test/core/workflows/checks.test.ts` tests how each check judges its facts.
+ * The checks of a join on real controllers. Each candidate has one fault, and only the check for that fault must report
+ * it. `test/core/workflows/checks.test.ts` tests how each check evaluates its facts.
  */
 import test, { type ExecutionContext } from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 const patienceMs = 60_000;
-/** Everybody may everything, but for who comes as `weak`. */
+/** NATS users. The default user may do everything, and `weak` may not publish Raft messages. */
 const users = `
 no_auth_user: all
 authorization { users: [
@@ -20,7 +20,7 @@ authorization { users: [
 `;
 
 interface Candidate {
-  /** `ok` where every check is to pass. */
+  /** The check that must not pass, or `ok` if all must pass. */
   readonly check: string;
   readonly machine?: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -52,14 +52,14 @@ const candidates: readonly Candidate[] = [
   },
 ];
 
-/** As an operator sees it: which checks do not pass before this join. */
+/** Returns the findings that do not pass in the plan for joining `node`. */
 async function notPassing(cluster: TestCluster, node: string) {
   const { findings } = await cluster.api.request(
     'operation.plan',
     { workflow: 'join', node },
     { timeoutMs: patienceMs },
   );
-  // An even number of voters, and a version that is not the leader's, are warnings that say nothing of what was measured.
+  // Ignore the warning about an even number of voters, which is unrelated to the candidate's measurements.
   return findings.filter(({ check, outcome }) => outcome !== 'ok' && check !== 'voters-odd-after');
 }
 
@@ -89,7 +89,7 @@ async function isExactly(t: ExecutionContext, cluster: TestCluster, node: string
       t.true(only.remedy.length > 10);
       return true;
     },
-    // A machine that does much else may measure badly for a moment.
+    // A busy test machine may distort the measurements briefly.
     { what: `exactly ${check} not to pass`, timeoutMs: patienceMs, intervalMs: 200 },
   );
 }
@@ -120,7 +120,7 @@ test.serial(
     ]);
     t.is(refused.code, 1);
     t.regex(refused.stderr, /another controller named test\/twin has been running since .*\(id-in-use\)/);
-    // A machine that hangs does not answer, and may come back.
+    // A paused process does not answer, so a second one with its id can start. Then the first one resumes.
     first.pause();
     const second = await startCandidate(cluster, 'twin', {});
     first.resume();
@@ -149,7 +149,7 @@ test.serial(
     );
     t.regex(warned.sentence, /gone was last seen/);
     await cluster.run({ workflow: 'remove', node: 'gone' }, patienceMs);
-    // A learner never speaks first, so the leader has to call it.
+    // A learner never sends a message on its own, so the leader has to tell it of its removal.
     await cluster.restart('gone');
     await cluster.waitUntil((all) => all.get('gone')?.state === 'removed', 'the learner to know it', patienceMs);
     await cluster.stop('gone');
@@ -181,7 +181,7 @@ test.serial(
     t.regex((await says('ok')).sentence, /1 router online knows all controllers/);
     const more = await startCandidate(cluster, 'more', {});
     cluster.pause('r1');
-    // The paused router counts only until it is offline, so the check is asked during the join.
+    // The paused router counts only until it is marked offline, so the check runs concurrently with the join.
     const [warned] = await Promise.all([says('warn'), cluster.join('more', 'learner')]);
     t.regex(warned.sentence, /1 router has not received the current list of controllers yet: r1/);
     cluster.resume('r1');

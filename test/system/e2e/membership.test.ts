@@ -1,4 +1,4 @@
-/** The workflows of membership on real processes, under load: nothing reports success before its effect was seen. */
+/** The membership workflows on real processes under load. None reports success before its effect has been verified. */
 import test from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
 import { startCluster, startOperation, steadyLeader } from '../../support/cluster.js';

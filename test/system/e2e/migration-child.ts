@@ -1,7 +1,9 @@
 /**
- * A controller that ends itself with SIGKILL at one step of a migration or of the way back, in the middle of which nothing of
- * it is tidied up: NATS_URL DIRECTORY FILE, where FILE names the step at that moment. Steps of the exchange of the model are met at once (`commit`), those of the
- * operation when their record says that they run.
+ * A controller that kills itself with SIGKILL at one step of a migration or a rollback, so that nothing is cleaned up.
+ * The arguments are NATS_URL DIRECTORY FILE, and the current contents of FILE name the step.
+ *
+ * At a step of the model swap, such as `commit`, the controller dies immediately. At a step of the operation, it dies
+ * when the operation's record shows that step as running.
  */
 import { readFileSync } from 'node:fs';
 import { openConnection } from '../../../messaging/nats/connection.js';

@@ -1,6 +1,6 @@
 /**
- * The controller is ended with SIGKILL at each step of a migration and of the way back, while writers write and a router
- * follows: it starts intact in its old or its new mode, and the operation goes on to its end.
+ * The controller is killed with SIGKILL at each step of a migration and of a rollback, while clients write and a router
+ * follows. It must restart intact in its old or its new mode, and the operation must finish.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -16,8 +16,8 @@ import { eventually } from '../../support/wait.js';
 import { creationsIn, startLoad } from './load.js';
 
 /**
- * `QUORATE_MIGRATION_STEPS=all` kills at each of them; without it, at those inside the exchange, which no record shows: at the
- * others `npm run faults workflows` kills.
+ * `QUORATE_MIGRATION_STEPS=all` tests every step. By default, only the steps inside the model swap are tested, which
+ * the operation's record does not show. `npm run faults workflows` covers the other steps.
  */
 const all = process.env['QUORATE_MIGRATION_STEPS'] === 'all';
 /** The controller starts in its old mode before the commit, and in its new mode after it. */
@@ -28,7 +28,7 @@ const stepsAfter = all
 
 const stepFile = path.join(temporaryDirectory('step'), 'step');
 
-/** The controller is killed at no step until the test names one. */
+/** Starts the controller. It does not kill itself until the test writes a step to `stepFile`. */
 function startController(url: string, directory: string): Promise<RunningProcess> {
   writeFileSync(stepFile, '');
   const child = `${checkoutRoot}/dist/test/system/e2e/migration-child.js`;
@@ -36,8 +36,9 @@ function startController(url: string, directory: string): Promise<RunningProcess
 }
 
 /**
- * Asks until it is begun: a controller that has just started may refuse it, as nobody knows yet who else is there. One request
- * id throughout, so that what was begun before the answer was lost with the controller is not begun again.
+ * Retries the request until the operation starts. A controller that has just started may refuse it, because it does not
+ * know yet which other controllers exist. All attempts use one request id, so that the operation is not started twice
+ * if the controller dies before it answers.
  */
 function startUntilItEnds(
   api: ApiClient,

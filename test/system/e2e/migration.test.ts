@@ -1,6 +1,7 @@
 /**
- * From a standalone controller to a cluster and back, with real processes: routers stay connected, writers go on, and nothing
- * is lost, done twice, or refused as old. (Where a process is killed at each step: migration-killed.test.ts.)
+ * Migrates from a standalone controller to a cluster and back, with real processes. Routers stay connected, writes
+ * continue, and no change is lost, applied twice, or rejected as old. migration-killed.test.ts adds a kill at each
+ * step.
  */
 import test, { type ExecutionContext } from 'ava';
 import { readIncidents } from '../../../messaging/history/read.js';
@@ -54,7 +55,7 @@ async function nothingLost(t: ExecutionContext, load: Load): Promise<void> {
   }
 }
 
-/** The answer to a write without retries during the pause. */
+/** Sends writes without retries until one is refused during the pause. Returns that request and its error code. */
 async function answeredInPause() {
   const subject = subjectsOf(cluster.name).api('leader', 'raw', 'model.create');
   let number = 0;
@@ -64,7 +65,7 @@ async function answeredInPause() {
       const [requestId, name] = [`raw-request-${number}`, `load-raw-${number}`];
       const draft = { kind: 'service', id: name, name };
       const body = JSON.stringify({ v: 1, requestId, params: draft });
-      // In the moment of the change nobody may be there to answer.
+      // While the mode changes, there may be no responder.
       const answer = await cluster.connection.request(subject, body, { timeout: 5_000 }).catch(() => undefined);
       const { error } = (answer?.json() ?? {}) as { readonly error?: { readonly code: string } };
       return error !== undefined && { requestId, draft, code: error.code };
@@ -101,7 +102,8 @@ step(
     const first = (await cluster.api.request('status.get', {}, { node: 'n1' })).position;
     t.is(first?.indexType, 'raft');
     t.is(first?.timeline.epoch, 2);
-    // Answers to parallel writers overtake each other by a few indexes; a new count falls by more than a hundred.
+    // Answers to parallel writers are reordered by a few indexes at most. When the indexes restart, they drop by over
+    // 100.
     const indexes = load.acknowledged.map(({ index }) => index);
     const anew = indexes.findIndex((index, place) => place > 0 && index < (indexes[place - 1] ?? 0) - 50);
     t.true(anew > 0, 'raft indexes are smaller than the legacy ones before them');

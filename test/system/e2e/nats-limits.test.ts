@@ -1,4 +1,4 @@
-/** A controller says why NATS does not serve it, and warns before its credentials expire. */
+/** A controller reports why NATS refuses it, and warns before its credentials expire. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** A member with a higher priority leads whenever it is well. */
+/** A member with a higher priority leads whenever it is healthy. */
 import test from 'ava';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';

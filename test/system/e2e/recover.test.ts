@@ -1,4 +1,6 @@
-/** The quorum is lost for good: a survivor goes on alone, and nobody who comes back can disturb it. Real processes. */
+/**
+ * The quorum is lost permanently, and a survivor is recovered. Members that return cannot disturb it. Real processes.
+ */
 import { cpSync, rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
@@ -7,7 +9,7 @@ import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { copyOf } from '../../ui/operator/directories.js';
 
-/** Creates services and answers the ids of those that were acknowledged. */
+/** Creates services, and returns their ids. */
 async function write(cluster: TestCluster, prefix: string, count: number): Promise<readonly string[]> {
   const ids = Array.from({ length: count }, (_, number) => `${prefix}${number}`);
   for (const id of ids) await cluster.api.request('model.create', { kind: 'service', id, name: id, spec: {} });
@@ -23,12 +25,12 @@ async function holds(t: ExecutionContext, cluster: TestCluster, node: string, id
   );
 }
 
-/** A machine that is busy with other tests takes its time to start a process. */
+/** Generous, because processes start slowly on a machine that is busy with other tests. */
 const patienceMs = 60_000;
 
 const statusOf = (cluster: TestCluster, id: string): NodeStatus | undefined => cluster.statuses().get(id);
 
-/** Waits until the survivor hears no leader, which takes as long as its lease. */
+/** Waits until these survivors report no leader, which happens when the leader's lease expires. */
 async function leaderless(cluster: TestCluster, ...ids: readonly string[]): Promise<void> {
   await cluster.waitUntil(
     (statuses) => ids.every((id) => statuses.get(id)?.raft?.leader === null),
@@ -64,7 +66,7 @@ test.serial('two of three are lost: the survivor goes on, and the old majority s
   const after = await write(cluster, 'after', 5);
   await cluster.kill('n3');
 
-  // With no controller to tell them of the recovery, the lost ones form a majority and elect a leader.
+  // With no controller to tell them of the recovery, the lost members form a majority and elect a leader.
   await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
   await cluster.waitUntil(
     (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),
@@ -105,7 +107,7 @@ test.serial(
       cluster.api.request('recovery.begin', { leaveBehind }, { node, timeoutMs: 60_000 });
     await t.throwsAsync(begin('n3'), { code: 'quorum-present' });
 
-    // n3 runs on after its removal, and n5 misses a few entries that n4 has.
+    // n3 keeps running after its removal, and n5 misses a few entries that n4 has.
     await cluster.remove('n3');
     await cluster.kill('n5');
     await write(cluster, 'more', 5);
@@ -116,7 +118,7 @@ test.serial(
     await cluster.restart('n5');
     await leaderless(cluster, 'n5');
     await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 holds/ });
-    // If both were refused, a promise of n3 would hold up the second attempt for two minutes.
+    // Pause n3, because its promise would block the second attempt for two minutes if both recoveries were refused.
     cluster.pause('n3');
     const outcomes = await Promise.allSettled([begin('n4'), begin('n5', ['n4'])]);
     t.true(outcomes.filter(({ status }) => status === 'fulfilled').length <= 1, JSON.stringify(outcomes));
@@ -149,7 +151,7 @@ test.serial(
     await cluster.agrees();
     const leader = await cluster.leader();
     const [removed = '', late = ''] = await cluster.followers();
-    // One member comes back with what it held long ago, the leader is lost, and the third one was removed.
+    // One member returns with an old copy of its data, the leader is lost, and the third member was removed.
     await cluster.stop(late);
     const { dataDirectory } = cluster.node(late);
     const old = copyOf(dataDirectory);

@@ -61,21 +61,21 @@ test.serial('after a removal an operator joins the id again, and the old directo
   // While the new member runs, the old directory does not start.
   t.true(await endsAsTakenOver(await startOld(cluster, 'n3', oldDirectory)));
 
-  // While it is down, the old directory starts, and learns of its removal.
+  // While the new member is down, the old directory starts, and learns of its removal.
   await cluster.stop('n3');
   const old = await startOld(cluster, 'n3', oldDirectory);
   t.teardown(() => old.kill());
   await eventually(() => /removed from the cluster/.test(old.logs()), { what: 'it to learn', timeoutMs: patienceMs });
   await write(cluster, 'meanwhile');
 
-  // The new member starts all the same, and the old process makes room.
+  // The new member starts anyway, and the old process exits.
   await cluster.restart('n3');
   t.true(await endsAsTakenOver(old));
   await cluster.agrees(patienceMs);
   await isNeededVoter(cluster, 'n3', 'n1');
   t.notRegex(cluster.node('n3').logs(), /id-in-use|past-lost/);
 
-  // A member that loses its directory is called back in its generation.
+  // A member that loses its directory is called back, and keeps its generation.
   await cluster.kill('n3');
   takeDirectory(cluster, 'n3');
   await cluster.restart('n3');

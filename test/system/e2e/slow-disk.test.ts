@@ -1,4 +1,4 @@
-/** Real controllers whose syncs are slow: they elect, commit, and say so. */
+/** Real controllers with slow syncs still elect a leader and commit, and report their slow disks. */
 import test from 'ava';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { nodesWith, untilHealth } from '../../support/health.js';
@@ -37,7 +37,7 @@ onSlowDisks('a leader whose disk alone is slow hands over to a fast member', asy
   const cluster = await startCluster({ env: disks?.env });
   t.teardown(() => cluster.end());
   const leader = await cluster.leader();
-  // Shorter than an election timeout, so that only the preference can move leadership.
+  // The delay is shorter than an election timeout, so only the preference for a fast disk can move the leadership.
   disks?.set(cluster.node(leader).process?.pid, 130);
   await write(cluster, 'slow');
   await untilHealth(

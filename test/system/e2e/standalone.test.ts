@@ -1,4 +1,6 @@
-/** A controller that serves alone: the same API, events, status and routers as a cluster, and nothing acknowledged is lost. */
+/**
+ * A standalone controller has the same API, events, status and routers as a cluster, and loses no acknowledged write.
+ */
 import test from 'ava';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';

@@ -23,7 +23,7 @@ test.before(async () => {
   storage.close();
 });
 
-/** The first situation that can be, for each rule that any can reach. */
+/** For each reachable rule, the first possible situation that matches it. */
 function examples(): ReadonlyMap<string, Situation> {
   const found = new Map<string, Situation>();
   for (const situation of everySituation()) {
@@ -59,7 +59,7 @@ const possible = examples();
 
 for (const rule of startRules) {
   const situation = possible.get(rule.name);
-  // The table is complete without asking what can be; a rule that no directory reaches has no process to show.
+  // The table also covers impossible situations. A rule that no real directory reaches cannot be tested here.
   if (situation === undefined) continue;
   const { outcome } = rule;
   test.serial(`${rule.name}: ${typeof outcome === 'string' ? outcome : outcome.code}`, async (t) => {

@@ -1,4 +1,7 @@
-/** Real processes that start on whatever a directory holds: a first start can never meet what is missing. */
+/**
+ * Real processes start on missing, incomplete or half-written directories. A first start must never fail on missing
+ * data.
+ */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -30,7 +33,7 @@ const argumentsFor = (url: string, directory: string): string[] => [
   '--bootstrap',
 ];
 
-/** A table of each database. test/core/storage/directory.test.ts takes away every table in turn. */
+/** One table of each database. test/core/storage/directory.test.ts drops every table in turn. */
 const tables = [
   ['raft.db', 'state'],
   ['model.db', 'meta'],
@@ -40,7 +43,7 @@ test.serial(
   'a first start works on a directory that is not there, and on one in which a table is missing',
   async (t) => {
     const { url, api } = await surroundings();
-    // A first start that is not told to begin a cluster leaves a blank directory.
+    // A first start without `--bootstrap` leaves a blank directory.
     const blankDirectory = temporaryDirectory('blank');
     const blank = await startQuorate(argumentsFor(url, blankDirectory).slice(0, -1), { name: 'blank' });
     await blank.waitForLog('"how":"blank"');
@@ -82,7 +85,7 @@ test.serial(
     })();
     for (let round = 0; round < 4; round += 1) {
       const controller = await startQuorate(argumentsFor(url, directory), { name: `round-${round}` });
-      // From before its first line to the midst of writing.
+      // The kill comes at any time from before the first log line until the controller is serving writes.
       const lifeMs = random.between(0, 1_500);
       await new Promise((resolve) => setTimeout(resolve, lifeMs));
       await controller.kill('SIGKILL');

@@ -1,4 +1,4 @@
-/** Real processes, killed: writes go on, and what was acknowledged is there on every member, in one order. */
+/** When real processes are killed, writes continue, and every member has all acknowledged writes in the same order. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { type Load, startLoad } from './load.js';

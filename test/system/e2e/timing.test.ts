@@ -1,11 +1,14 @@
-/** Health is right in both directions at short and long election timeouts. */
+/** At short and long election timeouts, health reports neither a false failure nor a false success. */
 import test from 'ava';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { heard } from '../../../messaging/health/members.js';
 import { type Statuses, startCluster } from '../../support/cluster.js';
 import { untilHealth } from '../../support/health.js';
 
-/** Number of different seconds in which a status is judged: more than pass between two proofs of an idle follower. */
+/**
+ * The number of different seconds in which health is evaluated. It exceeds the interval at which an idle follower
+ * proves that it can store entries.
+ */
 const idleSeconds = 6;
 
 for (const [timeout, heartbeat] of [
@@ -27,7 +30,7 @@ for (const [timeout, heartbeat] of [
       const { reasons } = judgeHealth({ now, startedAt: null, cluster: cluster.name, connection, nodes });
       const found = reasons.find(({ code }) => ['not-acknowledging', 'contact-slow', 'no-writes'].includes(code));
       if (found !== undefined) {
-        // A process that stalls earns such a reason once. A wrong judgement would return between any two proofs.
+        // A stalled process may cause such a reason once, so start again. A bug would cause it between any two proofs.
         seen.clear();
         throw new Error(found.sentence);
       }

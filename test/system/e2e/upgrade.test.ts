@@ -1,8 +1,9 @@
 /**
- * The sequence in which routers were once cut off: routers upgraded first, then one controller of three, then the others,
- * with a router's file emptied on purpose and controllers restarted in turn. Two versions are two real processes: this
- * build, and this build acting as one that knew protocol version 1 only. `QUORATE_TEST_OLD_BUILD` names the `dist` folder of a
- * real older build to be used instead.
+ * A rolling upgrade in an order that can cut routers off: first the routers, then one controller of three, then the
+ * others. A router's file is emptied on purpose, and the controllers are restarted in turn.
+ *
+ * The older version is this build, limited to protocol version 1. To use a real older build instead, set
+ * `QUORATE_TEST_OLD_BUILD` to its `dist` folder.
  */
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -19,7 +20,7 @@ import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
 const oldBuild = process.env['QUORATE_TEST_OLD_BUILD'];
-/** Builds from before the program was packed have it elsewhere. */
+/** The path of the program in a build. Builds without a packed program have it elsewhere. */
 const commandIn = (build: string): string => {
   const packed = path.join(build, 'packed', 'quorate.js');
   return existsSync(packed) ? packed : path.join(build, 'console', 'main.js');
@@ -32,12 +33,12 @@ const newer: Launch = {};
 const ids = ['n1', 'n2', 'n3'];
 const patienceMs = 60_000;
 
-/** Records all messages to and from routers, by which the promises are judged at the end. */
+/** Records the messages to and from routers, so that the guarantees can be checked at the end. */
 class Witness {
   readonly listsWithout: unknown[] = [];
   readonly events: QuorateEvent[] = [];
   lists = 0;
-  /** Since the last heartbeat of each router, the longest. */
+  /** The longest gap between two heartbeats of each router. */
   readonly silenceMs = new Map<string, number>();
   readonly #lastBeat = new Map<string, number>();
 
@@ -96,7 +97,9 @@ async function routersAreServed(cluster: TestCluster, routers: readonly string[]
   }
 }
 
-/** With a real older build: the shortest sequence that contains the three in every order. */
+/**
+ * The order of restarts. With a real older build, it is the shortest sequence that contains all orders of the three.
+ */
 const restarts = oldBuild === undefined ? ids : ['n1', 'n2', 'n3', 'n1', 'n2', 'n1', 'n3', 'n2', 'n1'];
 
 test('a rolling upgrade, routers first: no router is without controllers, none loses contact, nothing is lost', async (t) => {
@@ -112,7 +115,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   const load = startLoad(cluster.api, 1, { label: 'upgrade' });
   await load.progress(20);
 
-  // Routers first. r1 finds its file emptied, r2 what it was; r3 stays the older version to the end.
+  // Upgrade the routers first. r1 finds its file emptied, and r2 finds it intact. r3 keeps the older version.
   await cluster.stop('r1');
   writeFileSync(fileOf(cluster, 'r1'), '');
   await cluster.restart('r1', newer);
@@ -120,7 +123,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);
   await cluster.router('r1').process?.waitForLog(/the configured list of servers is used.*is empty/);
 
-  // One controller of three; then, mixed, all three again, each as the version that it is.
+  // Upgrade one controller of three. Then restart all three in the mixed cluster, each with its current version.
   const [first = 'n2'] = [...(await cluster.followers())].reverse();
   await cluster.restart(first, newer);
   await cluster.settles(patienceMs);
@@ -150,7 +153,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
   });
   t.true(['gate-closed', 'unsupported-version', 'unknown-verb'].includes(refused?.code ?? ''), refused?.message);
 
-  // The others, the leader of that moment among them; where the old version knows it, by the workflow for it.
+  // Upgrade the other controllers, including the leader. Use the upgrade workflow if the old version has it.
   const left = ids.filter((each) => cluster.statuses().get(each)?.protocol.max === 1);
   for (const id of left) {
     await load.progress(10);
@@ -187,7 +190,7 @@ test('a rolling upgrade, routers first: no router is without controllers, none l
     'no router refused a list or an event',
   );
 
-  // r3 ran through it all: it never had to look for a controller again, and had every write exactly once, in order.
+  // r3 ran throughout. It never had to search for a controller again, and received every write exactly once, in order.
   await cluster.router('r3').process?.waitForLog(`service ${load.acknowledged.at(-1)?.id} created`);
   const lines = linesOf(cluster, 'r3');
   const phases = lines
@@ -232,7 +235,7 @@ const someEntity = {
   spec: {},
 };
 
-/** The operation says when to stop it, and believes only what it says when it is back. */
+/** Upgrades a controller with the workflow, which says when to stop it and verifies its status after the restart. */
 async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node: string): Promise<void> {
   const parameters = { workflow: 'upgrade', node, from: null } as const;
   const { id } = await startOperation(cluster.api, parameters);
@@ -253,7 +256,10 @@ async function upgradeByWorkflow(t: ExecutionContext, cluster: TestCluster, node
   t.is(ended.state, 'done', JSON.stringify(ended.error));
 }
 
-/** A gate is never lowered, so an older controller cannot start, and says why. (Its join: measured-checks.test.ts.) */
+/**
+ * A gate is never lowered, so an older controller must refuse to start, and say why. measured-checks.test.ts tests that
+ * it cannot join either.
+ */
 async function whatIsOlderStaysOut(t: ExecutionContext, cluster: TestCluster): Promise<void> {
   const [member = 'n3'] = await cluster.followers();
   await cluster.restart(member, { env: { QUORATE_PROTOCOL_MAX: '1' } });

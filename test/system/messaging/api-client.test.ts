@@ -1,4 +1,4 @@
-/** The client against a leader that is played by the test, on a real nats-server. */
+/** Tests the API client on a real nats-server, against a leader that the test impersonates. */
 import test from 'ava';
 import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
 import type { ForeignConnection } from '../../../messaging/api-client.js';
@@ -12,7 +12,7 @@ import { runQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = 'test';
-/** After six attempts no wait is shorter than this; see `retryWaitMaxMs`, of which a half is drawn. */
+/** After six attempts, no retry delay is shorter than this, which is half of the client's `retryWaitMaxMs`. */
 const shortestLateWaitMs = 125;
 const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 
@@ -62,7 +62,7 @@ test('a client that waits to send again does so when a new leader announces itse
     t.is(requests - requestsBefore, 1, 'once more, and not twice');
     t.is(ids.size, 1);
   }
-  // Most of them: one that was not waiting yet, or a machine that paused, says nothing.
+  // Use the median, because a round is meaningless if the client was not waiting yet or the machine paused.
   t.true(median(waited) < shortestLateWaitMs / 2, `waited ${waited.map(Math.round).join(', ')} ms`);
   await Promise.all([connection.close(), leader.close()]);
   await server.stop();
@@ -129,7 +129,7 @@ test('a request that a leader has is sent again only if it gets no answer, not b
   await connection.flush();
   t.is(asked.length, 1);
   answers = true;
-  // The one that had the request leads no more, and what it was asked is asked of the next one.
+  // A new leader is announced, so the client must send the unanswered request again.
   leader.publish(subjects.event('cluster.leadership.gained'), leadershipGained(2));
   await refused;
   t.is(asked.length, 2);
@@ -205,7 +205,7 @@ test('a long request is sent once, and not again while a controller works on it'
     callback: (_error, message) => {
       requests += 1;
       const error = new QuorateError('not-found').toWire();
-      // Longer than an ordinary attempt, and than the client is willing to ask.
+      // Answer later than both the timeout of an ordinary attempt and the client's overall timeout.
       setTimeout(() => message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error })), 3_000);
     },
   });

@@ -1,4 +1,4 @@
-/** Connecting to a real nats-server in every way that it can ask for, and being refused by it. */
+/** Connects to a real nats-server with every kind of authentication that it can require, and tests its refusals. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -105,7 +105,7 @@ test('nobody there', async (t) => {
   t.is(await outcomeOf({ servers: ['nats://127.0.0.1:1'] }), 'nats-unreachable');
   const refused = { instanceOf: QuorateError, message: /connection refused/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: ['nats://127.0.0.1:1'], waitMs: 2_000 }), refused);
-  // Too long for a name, so no name server is asked.
+  // The label is too long for DNS, so no name server is queried.
   const nowhere = `nats://${'x'.repeat(64)}.invalid:4222`;
   const unknown = { instanceOf: QuorateError, message: /host name is not found/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: [nowhere], waitMs: 2_000 }), unknown);

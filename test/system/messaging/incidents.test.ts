@@ -16,7 +16,7 @@ function common(from: string, seconds: number) {
   };
 }
 
-/** A cluster event of the controller `from`, so many seconds after the beginning. */
+/** Builds a cluster event that the controller `from` published `seconds` after the start. */
 const said = (seconds: number, from: string, eventType: string, fields: Partial<ClusterEvent> = {}): QuorateEvent => ({
   ...common(from, seconds),
   namespace: 'cluster',

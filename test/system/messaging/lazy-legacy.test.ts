@@ -1,4 +1,6 @@
-/** The exports of release 0.1.0 that come from version 2 of the NATS client work without loading it for everybody. */
+/**
+ * The exports of release 0.1.0 that come from version 2 of the NATS client work, but load that client only when needed.
+ */
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Events, headers, Match, type MsgHdrs, type NatsError } from 'nats-2';

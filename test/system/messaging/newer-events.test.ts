@@ -1,4 +1,4 @@
-/** Readers count and skip the events of a newer version that they do not know, and go on. */
+/** Readers count and skip unknown events from a newer version, and keep reading. */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/api-client.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../messaging/index.js';

@@ -107,7 +107,7 @@ test('the sender of a message is taken from the subject, not from the bytes', (t
   t.like(decoded, { message: { from: 'n1', to: 'n2' } });
 });
 
-/** needs, min, max, and then a `timeoutNow`, perhaps with more than that. */
+/** Encodes a `timeoutNow` message with the given version fields, followed by any extra fields. */
 const said = (needs: number, min: number, max: number, ...more: readonly unknown[]): Uint8Array =>
   encode([needs, min, max, 'c', 1, null, 9, 5, ...more]);
 const heardBy = (ours: { readonly min: number; readonly max: number }, bytes: Uint8Array): string => {

@@ -1,4 +1,4 @@
-/** A connection outlives renewed credentials and servers that leave, and says why it is down. */
+/** A connection survives renewed credentials and servers that shut down, and reports why it is down. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';

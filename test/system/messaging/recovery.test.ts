@@ -1,4 +1,4 @@
-/** Whether a quorum is lost, and which survivor to go on with. */
+/** Tests how to decide whether the quorum is lost, and which survivor to recover. */
 import test from 'ava';
 import { mayBeLost } from '../../../console/cli/commands/controller/recover-report.js';
 import type { NodeState, NodeStatus, Timeline } from '../../../messaging/index.js';
@@ -76,7 +76,7 @@ test('a learner is recommended where it holds the newest log, and no voter holds
 });
 
 test('a removed member that holds more is recommended, and the figures say what the others lack', (t) => {
-  // n1 leads and dies, n2 was removed, and the disk of n3 was full.
+  // n1 leads and dies, n2 was removed, and n3 is behind because its disk was full.
   const figures = { lastTerm: 2, lastChangeAt: 5_000, voters: ['n1', 'n3'] };
   const three = { voters: ['n1', 'n2', 'n3'], lastTerm: 2 };
   const n1 = { ...figures, node: 'n1', lastIndex: 270, commit: 266, entities: 200, heardAt: 9_000 };
@@ -106,7 +106,7 @@ test('a removed member that holds more is recommended, and the figures say what 
   t.regex(first, /only on n1 and n2 are lost. n2 holds 93 committed entries more, and 200 entities in all/);
   t.regex(first, /n1, last heard 60 s ago, held 93 committed entries more/);
   t.regex(removed === undefined ? '' : (mayBeLost(view, removed).at(-1) ?? ''), /^n2 was removed from the cluster/);
-  // A controller that a recovery left behind reports no log, because its log was given up.
+  // A controller that a recovery left behind reports no log, because its log was abandoned.
   t.is(viewOfRecovery([{ ...n2, held: null }, n3]).recommended, 'n3');
 });
 

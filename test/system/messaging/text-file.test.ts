@@ -1,4 +1,6 @@
-/** One text, saved in the ways of editors, shells and spreadsheets: it is read as it was typed, or refused with what to do. */
+/**
+ * One text, encoded as various editors, shells and spreadsheets save it. It is read correctly, or refused with advice.
+ */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

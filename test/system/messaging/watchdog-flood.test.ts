@@ -1,10 +1,10 @@
-/** The watchdog tells an answer that waits behind a flood from one that will never come. */
+/** The watchdog distinguishes an answer that is queued behind a flood of messages from one that will never come. */
 import test from 'ava';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { watchOver } from '../../../messaging/nats/watchdog.js';
 import { eventually } from '../../support/wait.js';
 
-/** The answer comes after 20 looks at the statistics, which is twice the watchdog's patience. */
+/** The answer arrives after the watchdog has read the statistics 20 times, which is twice its timeout. */
 function outcomeWith(messagesPerLook: number): Promise<string> {
   const answer = Promise.withResolvers<number>();
   let outcome = '';

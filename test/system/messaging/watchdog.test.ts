@@ -1,4 +1,4 @@
-/** A connection that looks whole and is not is left, and made anew: with a real nats-server behind a network that fails. */
+/** A half-open connection is detected and replaced. Uses a real nats-server behind a network that fails. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { startLaneProxy } from '../../faults/chaos/lane-proxy.js';

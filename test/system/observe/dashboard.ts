@@ -1,4 +1,4 @@
-/** The dashboard that is shipped, as the expressions that it asks. */
+/** Reads the query expressions of the shipped dashboard. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as z from 'zod';

@@ -1,4 +1,6 @@
-/** Neither the output of a controller or router nor a routine signal ends it, stops it, or makes it grow. */
+/**
+ * Neither trouble with its log output nor a routine signal makes a controller or router exit, block or grow in memory.
+ */
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, readSync } from 'node:fs';
 import path from 'node:path';

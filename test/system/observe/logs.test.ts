@@ -1,4 +1,6 @@
-/** The log: the fields of a line, that each warning is in the table, that no secret gets out, and its level at run time. */
+/**
+ * Tests the log: the fields of a line, the table of warning codes, that no secret is logged, and changes of the level.
+ */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -16,7 +18,7 @@ import { eventually } from '../../support/wait.js';
 
 const waitMs = 30_000;
 
-/** A clock that stands until it is told to go on. */
+/** A clock that advances only when the test calls `go`. */
 function handClock(): Clock & { go(ms: number): void } {
   let at = 0;
   let waiting: { readonly due: number; readonly call: () => void }[] = [];

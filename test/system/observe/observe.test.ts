@@ -37,7 +37,7 @@ const noController: Facts = {
   controller: null,
 };
 
-// ------------------------------------------------------------------------------------------------------------ of facts
+// ------------------------------------------------------------------------------------------------- from given facts
 
 test('a histogram counts what is at most each bound, and what is over the last in the whole', (t) => {
   const histogram = new Histogram([0.001, 0.1]);
@@ -156,7 +156,7 @@ test('a default that is taken gives way to the next port; an address that was gi
   await t.throwsAsync(openHttp({ type: 'address', host: '127.0.0.1', port: taken }, routes), {
     message: `another process listens on 127.0.0.1:${taken}`,
   });
-  // Too long for a name, so no name server is asked.
+  // The label is too long for DNS, so no name server is queried.
   const host = `${'x'.repeat(64)}.invalid`;
   await t.throwsAsync(openHttp({ type: 'address', host, port: 1 }, routes), {
     message: /cannot be served on x+\.invalid:1/,
@@ -212,9 +212,11 @@ test('metrics are made ten times a second at most, however many ask', async (t) 
   await observer.close();
 });
 
-// --------------------------------------------------------------------------------------------------------- of controllers
+// -------------------------------------------------------------------------------------------- from real controllers
 
-/** Values by name and labels, without those that every sample has. */
+/**
+ * Parses metrics into values by name and labels. Leaves out the labels `cluster` and `node`, which every sample has.
+ */
 function samplesOf(said: string): ReadonlyMap<string, number> {
   const samples = said.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Map(

@@ -1,4 +1,4 @@
-/** A real Prometheus, with the rules that are shipped, asked over its HTTP API. */
+/** Runs a real Prometheus with the shipped rules, and queries it over its HTTP API. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import * as z from 'zod';
@@ -19,9 +19,9 @@ export interface Prometheus {
   /** Addresses that answered the last scrape. */
   up(): Promise<readonly string[]>;
   alerts(): Promise<readonly Alert[]>;
-  /** Rules that could not be evaluated, with why. */
+  /** The rules that could not be evaluated, each with its error. */
   brokenRules(): Promise<readonly string[]>;
-  /** How many series an expression gives. @throws where it cannot be evaluated */
+  /** Returns the series of an expression. @throws if the expression cannot be evaluated. */
   query(
     expression: string,
   ): Promise<readonly { readonly labels: Readonly<Record<string, string>>; readonly value: number }[]>;

@@ -1,6 +1,6 @@
 /**
- * `npm run prometheus`: a real Prometheus scrapes a real cluster. A killed leader and a lost quorum each raise their alert,
- * and clear it when what was killed is back; everything that the dashboard asks is answered.
+ * `npm run prometheus`: a real Prometheus scrapes a real cluster. A killed leader and a lost quorum must each raise
+ * their alert, which must clear when the controllers are back. Every query of the dashboard must be answered.
  */
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { readOptions } from '../../support/options.js';
@@ -19,7 +19,7 @@ readOptions(
 );
 
 const waitMs = 180_000;
-/** Nothing was refused, no backup was scheduled, no alarm is active: these have no series in a cluster that is well. */
+/** Panels that have no series here, because nothing is rejected and no backup is scheduled. */
 const emptyPanels: ReadonlySet<string> = new Set(['Rejected messages', 'Age of the last backup']);
 
 const beganAt = performance.now();
@@ -31,7 +31,7 @@ function must(isSo: boolean, what: string): void {
   if (!isSo) throw new Error(what);
 }
 
-/** Each life of a controller is asked at the address of its first. */
+/** The HTTP address of each controller. It is reused after a restart, so that Prometheus still finds the controller. */
 const addresses = new Map<string, string>();
 const restart = (cluster: TestCluster, id: string): Promise<void> =>
   cluster.restart(id, { env: { QUORATE_HTTP: addresses.get(id) ?? 'off' } });
@@ -94,7 +94,7 @@ async function run(cluster: TestCluster, prometheus: Prometheus): Promise<void> 
       tags: {},
       spec: {},
     });
-  // Rates need two scrapes, and the quantiles over them.
+  // A rate needs two scrapes, and so does a quantile that is computed from rates.
   await eventually(
     async () =>
       (await prometheus.query('histogram_quantile(0.99, rate(quorate_commit_duration_seconds_bucket[1m])) > 0'))

@@ -1,4 +1,4 @@
-/** The alert rules and the dashboard that are shipped: every name in them exists, and the rules do what they say. */
+/** The shipped alert rules and dashboard use only existing metrics and labels, and the rules fire as described. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** `quorate restore --from FILE`: the site burned down, and this file is left. Real processes. */
+/** `quorate restore --from FILE`, for when a site is lost and only a snapshot remains. Real processes. */
 import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -36,7 +36,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
     t.false(existsSync(directory), 'nothing was made');
   };
 
-  // The cluster that is to have burned down is there.
+  // The restore is refused while the supposedly lost cluster is still running.
   await refused(begin(file), 1, /the cluster burned already exists: n1 .*\(cluster-exists\)/);
   const used = running.node('n1').dataDirectory;
   const intoUsed = () => restore('--from', file, '--id', 'n1', '--data-dir', used);
@@ -69,7 +69,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   t.is(done.code, 0, done.stderr);
   const [start = ''] = /^ {2}quorate (node .*)$/m.exec(done.stdout)?.slice(1) ?? [];
   t.true(start.includes(directory), done.stdout);
-  // Since then another cluster of this name has begun: this one does not begin beside it.
+  // If another cluster with this name has started meanwhile, the restored controller must refuse to start.
   const other = await startQuorate([
     ...reached,
     '--id',
@@ -136,7 +136,7 @@ test('ended at any moment of it, the same command begins again or says that it i
   });
   const { path: file } = await otherModel(source, 200);
   source.close();
-  // In the order in which they appear.
+  // Kill the command when each of these files appears. They are listed in the order of their creation.
   for (const mark of ['lock.db', 'raft.db', 'model.db', 'staging', 'model.db-wal']) {
     const directory = path.join(temporaryDirectory(), 'data');
     const args = ['restore', '--from', file, '--id', 'n1', '--data-dir', directory, '--nats', url, '--json'];

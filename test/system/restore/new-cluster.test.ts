@@ -1,4 +1,4 @@
-/** A new cluster from a file alone; and that a restore meets nothing that it does not expect. Real processes. */
+/** Starts a new cluster from a snapshot alone, and tests `--restore-from` on unexpected directories. Real processes. */
 import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -97,7 +97,7 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
   t.timeout(180_000);
 
   const { api, start, startInVain, statusOf, leads, services } = await surroundings();
-  // Raft state and a database at once: it is a member, and stays the one that it is.
+  // If the directory already belongs to a member, `--restore-from` is ignored and the member starts unchanged.
   const directory = temporaryDirectory('n1');
   const member = await start('n1', directory, '--bootstrap');
   await leads('n1');
@@ -113,7 +113,7 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
   t.deepEqual(await services(), ['mine0', 'mine1']);
   t.notRegex(again.logs(), /panic|unhandled|TypeError|"level":"error"/i);
 
-  // Two sources: refused by name, before anything is touched.
+  // Two conflicting flags are refused by name, before any file is created.
   const blank = path.join(temporaryDirectory('blank'), 'data');
   const mixed = await startInVain('n9', blank, '--bootstrap', '--restore-from', file);
   t.is(mixed.code, 2);
@@ -121,12 +121,12 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
   t.regex(mixed.stderr, /\(invalid-config\)/);
   t.false(existsSync(path.join(blank, 'raft.db')), 'nothing was made');
 
-  // A cluster of this name is there: no second one is begun beside it.
+  // If a cluster with this name is running, no second one is started.
   const beside = await startInVain('n9', blank, '--restore-from', file);
   t.is(beside.code, 1);
   t.regex(beside.stderr, /\(cluster-exists\)/);
 
-  // A log without its model, and a model without its log: refused with what was found.
+  // A log without its model, or a model without its log, is refused with a description of what was found.
   await again.kill('SIGKILL');
   for (const [lost, found] of [
     ['model.db', /holds a log, but the model before it is gone/],
@@ -175,7 +175,7 @@ test('killed at any moment of it, the next start begins again or is whole', asyn
   const { start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');
   const args = ['--restore-from', large];
-  // From before its first line to the midst of the exchange and behind it.
+  // The kill comes at any time from before the first log line until after the model is replaced.
   for (let round = 0; round < 3; round += 1) {
     const controller = await start('n1', directory, ...args);
     await new Promise((resolve) => setTimeout(resolve, random.between(0, 1_600)));

@@ -1,4 +1,4 @@
-/** The record of a restore as the state machine goes by it: at the step in which the entry may come. */
+/** Builds the record of a restore operation, at the step in which the state machine accepts the restore entry. */
 import type { Operation } from '../../../messaging/index.js';
 
 const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };

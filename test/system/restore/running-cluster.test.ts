@@ -79,7 +79,7 @@ test('quorate restore: from a file in hand and from a controller; what it asks, 
   await cluster.settles();
   for (const { position } of cluster.statuses().values()) t.is(position?.timeline.epoch, 2);
 
-  // A member that was lost for good before a restore stays on the old timeline, and can still be removed.
+  // A member that was lost permanently before a restore stays on the old timeline, and can still be removed.
   const lost = (await cluster.followers()).find((id) => id !== follower) ?? '';
   await cluster.kill(lost);
   const again = await restore('good.snapshot', '--node', follower, '--yes', '--i-understand', cluster.name, '--json');

@@ -1,4 +1,4 @@
-/** The vocabulary of the tests that restore: a file from a cluster, and the way it goes back. */
+/** Helpers for the restore tests. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ApiClient, OperationView, WorkflowParameters } from '../../../messaging/index.js';
@@ -20,7 +20,7 @@ export function fileAt(path: string): BackupFile {
   return { path, sizeBytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
 }
 
-/** Gives the file to the leader, piece by piece, and waits until it is whole and checked there. */
+/** Uploads the file to the leader in chunks, and waits until the leader has verified it. */
 export async function stage(api: ApiClient, file: BackupFile): Promise<RestoreParameters> {
   const { sha256, sizeBytes, path } = file;
   const bytes = readFileSync(path);
@@ -51,7 +51,7 @@ export async function servicesOf(cluster: TestCluster, node: string): Promise<re
   return (await cluster.modelOf(node)).filter(({ kind }) => kind === 'service').map(({ id }) => id);
 }
 
-/** All these members hash their models at one index to the same. */
+/** Waits until these members have the same model hash at the same index, and returns the hash. */
 export async function sameHashes(api: ApiClient, nodes: readonly string[]): Promise<string> {
   return eventually(
     async () => {

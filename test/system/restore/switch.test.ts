@@ -1,4 +1,7 @@
-/** The switch on members in one process: with the file, without it, as leader and as follower, and where the disk spoils it. */
+/**
+ * The switch to a restored model, on members in one process. Covers leaders and followers whose file is present,
+ * missing or corrupt.
+ */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -16,7 +19,7 @@ import { restoreOperation } from './operation.js';
 const ids = ['a', 'b', 'c'];
 const slowMs = 60_000;
 
-/** A file with so many services of another history. */
+/** Creates a snapshot with this many services, from an unrelated history. */
 async function fileOf(services: number): Promise<SnapshotFile> {
   const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
   const storage = openStorage({ ...about, directory: temporaryDirectory('source') });
@@ -49,7 +52,7 @@ async function started(): Promise<{
   return { members, leader: await leaderOf(members), url };
 }
 
-/** All stand at the same position, on the new timeline, with the same model. */
+/** Waits until all members are at the same position on the new timeline, with the same model. */
 async function agree(members: readonly TestMember[]): Promise<void> {
   await eventually(
     () => {
@@ -142,12 +145,12 @@ test.serial(
     await eventually(() => members.every(({ member }) => member.core.commit > at), {
       what: 'the entry to be committed',
     });
-    // In a turn of its own: nothing of it may be applied.
+    // Propose another entry in a later turn. It must not be applied before the restore.
     void propose(leader, put(1, restoreOperation('restore-1', file.sha256, 'done')));
     await eventually(() => members.every(({ storage }) => storage.raft.lastIndex() >= at + 2), {
       what: 'the log to go on',
     });
-    // Some rounds of asking the others, who have nothing either.
+    // Meanwhile, the members ask each other for the file, which none of them has.
     await eventually(() => members.every(({ member }) => member.core.commit >= at + 2), {
       what: 'all of it to be committed',
     });

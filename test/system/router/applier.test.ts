@@ -1,4 +1,4 @@
-/** The apply handler's queue, the pace of reports, and their wording: all without a cluster. */
+/** Tests the queue of the apply handler, and the rate and wording of reports, without a cluster. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Position, RouterChange } from '../../../messaging/index.js';

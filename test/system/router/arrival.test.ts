@@ -1,4 +1,6 @@
-/** Whether routers hold what the model holds, at the position that they name: seen while the model goes on changing. */
+/**
+ * Tests the check that each router matches the model at the position that it reports, while the model keeps changing.
+ */
 import test from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { RunningSum } from '../../../messaging/entity-sum.js';
@@ -66,7 +68,7 @@ test('a router is verified by what it holds at the position that it names, also 
   reader.catchUp();
   holds('r2');
   wait(1_000);
-  // The position of r1 lies before the copy that was made meanwhile, so r1 is asked again.
+  // The position of r1 is older than the copy of the model that was made meanwhile, so r1 is asked again.
   await arrival.look([]);
   holds('r1');
   wait(1_000);
@@ -130,7 +132,7 @@ test('a router that holds its own part is held against that, though most of it i
     routers.push(view(id, source, { scope: 'own' }));
     const part = partOf(id, all);
     const held = all.filter((entity) => contains(part, entity));
-    // Two lack something; the last is not in the model, and holds nothing.
+    // r7 and r8 lack an entity. The last router is not in the model, and holds nothing.
     const wrong = number === 7 || number === 8 ? held.slice(1) : held;
     const { position } = source;
     if (number % 2 === 0) reports.set(id, { position, entitiesSum: new RunningSum(wrong).read() });
@@ -147,7 +149,7 @@ test('a router that does not answer is asked ever more rarely; one that answers,
   routers.push(view('silent', source), view('busy', source));
   const timesOf = (id: string) => asked.filter((each) => each === id).length;
   for (let second = 0; second <= 60; second += 1) {
-    // This router always reports a position before that of the copy.
+    // This router always reports a position that is older than the copy of the model.
     reports.set('busy', { position: { ...source.position, index: 0 }, entitiesSha256: 'of then' });
     await arrival.look([]);
     wait(1_000);

@@ -1,4 +1,4 @@
-/** The buffer keeps early changes in order and once each, and its holders do not affect each other. */
+/** The buffer keeps changes that arrive early in order and without duplicates. Its holders do not affect each other. */
 import test from 'ava';
 import type { ModelChange } from '../../../messaging/index.js';
 import { type ChangeBuffer, noChanges } from '../../../messaging/router/change-buffer.js';

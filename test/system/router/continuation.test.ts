@@ -1,4 +1,4 @@
-/** Routers continue across a migration and a restore without fetching the model again, among real processes. */
+/** Routers continue across a migration and a restore without fetching the model again. Real processes. */
 import test, { type ExecutionContext } from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { featureGateNames } from '../../../messaging/feature-gates.js';

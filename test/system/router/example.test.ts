@@ -1,4 +1,4 @@
-/** The program in docs/routers.md is run as it stands there, with the addresses of a test in place of those of a production. */
+/** Runs the program in docs/routers.md verbatim, except that the test's addresses replace the production ones. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -25,9 +25,9 @@ test('the example in the documentation does what it says, for someone who has ne
     "'production'": `'${clusterName}'`,
     "['tls://10.0.0.1:4222', 'tls://10.0.0.2:4222']": `['${cluster.url}']`,
     "'/var/lib/edge-1'": `'${temporaryDirectory('example')}'`,
-    // The server of this test knows nobody and has no certificate.
+    // The test's server uses neither authentication nor TLS.
     "  credentials: { nkeySeedFile: '/var/lib/edge-1/router.seed', tls: { caFile: '/var/lib/edge-1/ca.pem' } },\n": '',
-    // As an application finds the installed package.
+    // Stands in for the installed package.
     "'quorate'": JSON.stringify(path.join(checkoutRoot, 'dist', 'messaging', 'index.js')),
   });
   const file = path.join(temporaryDirectory('example'), 'example.mjs');
@@ -55,7 +55,7 @@ test('the example, as it stands in the documentation, satisfies the types of the
     skipLibCheck: true,
     types: ['node'],
     typeRoots: [at('node_modules', '@types')],
-    // As an application finds the installed package.
+    // Stands in for the installed package.
     paths: { quorate: [at('dist', 'messaging', 'index.d.ts')] },
   };
   writeFileSync(path.join(directory, 'example.ts'), example);

@@ -1,6 +1,7 @@
 /**
- * Many routers at once, in one process, against the real service: the cost and duration of a mass reconnect.
- * `QUORATE_TEST_FLEET=1000 npx ava dist/test/system/router/fleet.test.js` for a large one; without it a small one runs.
+ * Measures the cost and duration of a mass reconnect, with many routers in one process against the real service. The
+ * fleet is small by default. For a large one, run `QUORATE_TEST_FLEET=1000 npx ava
+ * dist/test/system/router/fleet.test.js`.
  */
 import test from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/router/client.js';
@@ -94,7 +95,7 @@ test(`${routers} routers: all follow, all come back after the nats-server was ki
   );
   t.is(total(cluster, 'pages'), pagesBefore, 'nobody needed the whole model');
 
-  // No router was called offline, and all are listed.
+  // No router was reported offline, and all are listed.
   const offline = cluster.events.filter(
     (event) => event.namespace === 'router' && event.event_type === 'router-offline',
   );

@@ -1,8 +1,10 @@
 /**
- * Random worlds: events are lost, repeated and late; controllers lag, answer with refusals or not at all; histories begin
- * anew; the journal forgets; connections break. Whatever happens on the way, once a controller says where it stands and
- * answers, the router's model is the source's; and on the way it never goes back and never leaves anything out. A router
- * that follows its own part only holds, after each single change, exactly its part at that position.
+ * Property tests of how a router follows the model. Events are lost, repeated and delayed. Controllers lag, refuse
+ * requests or do not answer. New timelines begin, the journal is pruned, and connections break.
+ *
+ * Once a controller reports its position and answers, the router's model must equal the source's. Until then, the
+ * router must never go back or skip a change. A router that follows only its own part must hold exactly that part after
+ * every change.
  */
 import test from 'ava';
 import { RunningSum } from '../../../messaging/entity-sum.js';
@@ -79,7 +81,7 @@ function partBySpecification(entities: Iterable<Entity>): readonly Entity[] {
 
 const placeOf = ({ timeline, indexType, index }: Position) => `${timeline.epoch} ${indexType} ${index}`;
 
-/** One router and the world around it, with messages under way. */
+/** One router and its simulated environment, including the messages in flight. */
 class World {
   readonly random: Random;
   readonly source: ModelSource;
@@ -234,7 +236,7 @@ class World {
     const controller = this.controllers.find((each) => each.id === ask.controller) ?? random.pick(this.controllers);
     const outcome = random.chance(loss) ? ({ what: 'failed' } as const) : await this.#outcomeOf(controller, ask);
     this.run((follow, out) => onSyncReply(follow, ask.request, outcome, out));
-    // Once more, as a network may: it must be of no effect.
+    // Sometimes deliver the reply twice, as a network may. The duplicate must have no effect.
     if (random.chance(0.1)) this.run((follow, out) => onSyncReply(follow, ask.request, outcome, out));
   }
 
@@ -247,7 +249,9 @@ class World {
     }
   }
 
-  /** Now and then by a controller that knows nothing of parts and differences, and gives the whole. */
+  /**
+   * Answers a request for the model. Controller `c` supports neither parts nor differences, and sends the whole model.
+   */
   async #page(controller: Controller, want: SyncRequest['want'] & { what: 'model' }): Promise<Uint8Array> {
     const difference = want.from !== undefined && controller.id !== 'c' ? controller.difference.from(want.from) : null;
     if (difference !== null) return difference;
@@ -283,7 +287,7 @@ class World {
   beginHistory(): void {
     this.epoch += 1;
     const { random } = this;
-    // A migration changes nothing. A restore brings back other contents, under the same versions too.
+    // A migration changes no entity. A restore may bring back different contents under the same version.
     const share = random.pick([1, 0.9, 0.7]);
     const kept = [...this.source.entities.values()]
       .filter(() => random.chance(share))
@@ -310,14 +314,16 @@ class World {
     else if (dice < 0.95) this.hello(random.pick(this.controllers));
     else if (dice < 0.97) this.isConnected ? this.disconnect() : this.reconnect();
     else {
-      // Operations pause writes first, so the router often stands at the end of the timeline.
+      // Operations pause writes first, so the router has often reached the end of the timeline.
       if (random.chance(0.6)) await this.settle();
       this.beginHistory();
     }
     if (random.chance(0.1)) this.model.sum();
   }
 
-  /** The world calms down: controllers are up to date, the router hears from one, and everything it asks is answered. */
+  /**
+   * Ends the faults: the controllers catch up, the router hears from one of them, and all its requests are answered.
+   */
   async settle(): Promise<void> {
     if (!this.isConnected) this.reconnect();
     for (const controller of this.controllers) controller.replica.catchUp();

@@ -66,7 +66,7 @@ const refused = (code: string, details?: Record<string, unknown>): SyncOutcome =
   error: { code, message: code, remedy: '', details },
 });
 
-/** A router, and what it has done. */
+/** A router's follow state, with a record of its effects. */
 class Router {
   follow: Follow = initialFollow(null);
   readonly done: string[] = [];
@@ -330,7 +330,7 @@ test('changes ahead are kept up to a bound, and over it asked for again', (t) =>
 test('a higher epoch leads to the whole model, and its changes are kept meanwhile', (t) => {
   const router = Router.live(900);
   router.hear(change(3, 2, second), change(4, 3, second)).timer();
-  // After a random wait: all routers hear that change at once.
+  // The router waits a random time first, because all routers receive that change at once.
   t.deepEqual(router.took(), ['wait', 'ask page one of any']);
   t.deepEqual(router.waitMs, [0, routerLimits.modelSpreadMs]);
   router.reply(page(3, null, second));
@@ -417,13 +417,13 @@ test('a change that brings more into the own part than it holds is not applied: 
   router.reply(given(10, self)).took();
   router.hear({ ...change(11), entity: policy }, change(12)).timer();
   t.deepEqual(router.took(), ['wait', 'ask page one of any']);
-  // A controller that lags gives what has no use; it is asked again.
+  // A lagging controller returns an outdated part, so the router asks again.
   router.reply(given(10, self)).timer();
   t.deepEqual(router.took(), ['wait', 'ask page one of any']);
   router.reply(given(11, self, policy, entity('s1')));
   t.deepEqual(router.took(), ['model at 11@1', 'apply 12']);
   t.true(isFollowing(router.follow));
-  // So it is where the change was missed and is fetched.
+  // The same applies to a change that the router missed and has to fetch.
   const wider = { ...policy, spec: { ...policy.spec, identityRoles: ['#all'] } };
   router.hear(change(15, 14)).timer();
   router.reply(changes(at(15), [change(13), { ...change(14), entity: wider }, change(15)]));

@@ -1,4 +1,4 @@
-/** Answers that reach a router while its process stands still. */
+/** Answers that reach a router while its process is blocked. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
@@ -51,7 +51,7 @@ test('an answer that came while the router stood still counts as in time, howeve
   const link = await connectedLink(nats.url);
   const timeoutMs = 1_000;
   const answer = link.request('hello', {}, answerSchema, timeoutMs);
-  // Until the question has left.
+  // Give the request time to be sent.
   for (let turns = 0; turns < 5; turns += 1) await turn();
   standStill(2 * timeoutMs);
   t.deepEqual(await answer, { ok: true });

@@ -110,7 +110,7 @@ test('a router that needs a model from a certain position on is not given an old
   t.true((await taken(model, { own: 'r1' })).index < source.position.index, 'young enough for whoever does not say');
   t.is((await taken(model, { own: 'r1', atLeast: source.position })).index, source.position.index);
   t.is(model.built, 2);
-  // For a position that it has not reached, the controller gives its present part without building it again.
+  // Asked for a position that it has not reached, the controller returns its current part without rebuilding it.
   const beyond = { ...source.position, index: source.position.index + 9 };
   t.is((await taken(model, { own: 'r1', atLeast: beyond })).index, source.position.index);
   t.is(model.built, 2);
@@ -191,7 +191,7 @@ test('a router that wants its own part only is kept right while entities enter a
   await inSync(t, cluster, client, expected);
   t.is(changes.length, before);
   t.is(client.counters.resyncs, 1);
-  // More is selected than it holds: the policy, then its own attributes. Meanwhile things go on.
+  // The router's part grows, first through a policy and then through its own attributes, while other changes continue.
   cluster.put('policy', 'p1', undefined, { serviceRoles: ['#even', '#odd'], routerRoles: ['#eu'] });
   cluster.put('service', 's40', undefined, { roleAttributes: ['odd'] });
   await inSync(t, cluster, client, expected);

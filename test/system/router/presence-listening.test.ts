@@ -1,6 +1,6 @@
 /**
- * Heartbeats that wait in a controller's queue are not silence. The test drives the service's connection and clock, and
- * fires timers before arrived messages are handled, as in a busy process.
+ * A router must not be marked offline while its heartbeats wait in the controller's queue. The test drives the
+ * service's connection and clock, and fires timers before it delivers pending messages, as happens in a busy process.
  */
 import test from 'ava';
 import type { Heartbeat } from '../../../messaging/index.js';
@@ -13,7 +13,7 @@ const heartbeatMs = 5_000;
 const tickMs = heartbeatMs / 4;
 const position = { timeline: { id: 'a', epoch: 1 }, indexType: 'raft', index: 1 } as const;
 
-/** Delivers in order, and only when told to. */
+/** A connection that delivers messages in order, and only when the test calls `deliver`. */
 class SlowConnection {
   readonly #handlers = new Map<string, (error: null, message: Msg) => void>();
   #queue: (() => void)[] = [];
@@ -59,7 +59,7 @@ class SlowConnection {
   }
 }
 
-/** `readMs`: so long each look at the clock takes, and so long at least each message. */
+/** Each reading of the clock advances it by `readMs`, so handling a message takes at least that long. */
 function busyController(routers: number, readMs = 0) {
   const connection = new SlowConnection();
   const events: RouterServiceEvent[] = [];
@@ -97,7 +97,7 @@ function busyController(routers: number, readMs = 0) {
     },
   });
   const ids = Array.from({ length: routers }, (_, index) => `r${index}`);
-  /** Lets time pass for everybody but the controller: routers speak, each at a moment of its own. */
+  /** Advances time without running the controller. Each router sends heartbeats at its own offset. */
   const pass = (durationMs: number): void => {
     const stepMs = 50;
     for (const until = nowMs + durationMs; nowMs < until; nowMs += stepMs)
@@ -134,7 +134,7 @@ function busyController(routers: number, readMs = 0) {
       tickedMs = nowMs;
     },
     deliver: () => connection.deliver(),
-    /** Time for a tick, and none for a router to speak. */
+    /** Advances time by one tick, during which no router sends a heartbeat. */
     ticks(): void {
       nowMs += tickMs;
       tickedMs = nowMs;
@@ -160,7 +160,7 @@ test('heartbeats that wait in the queue of a busy controller make no router offl
     await controller.runs(2_500);
     t.deepEqual(controller.offline(), [], `busy for ${busyMs} ms`);
   }
-  // One stall after the other, hardly anything between: so it is on a machine with far too much to do.
+  // Stalls follow each other almost without a break, as on an overloaded machine.
   for (let round = 0; round < 20; round += 1) {
     await controller.stalls(4_900);
     await controller.deliver();

@@ -29,7 +29,7 @@ const beat = (router: string, more: Partial<Heartbeat> = {}): Heartbeat => ({
   ...more,
 });
 
-/** One member: it hears, and when it leads it publishes, which all others hear. */
+/** A member that tracks presence. `publish` acts as the leader, and notifies the other members. */
 class Member {
   readonly presence = new Presence(options);
   publish(nowMs: number, ...others: readonly Member[]): readonly string[] {
@@ -58,7 +58,7 @@ test('a new leader publishes what the old one did not come to, and nothing else'
   const [old, next] = [new Member(), new Member()];
   for (const each of [old, next]) for (const id of ['r1', 'r2']) each.presence.hello(hello(id), null, 0);
   t.deepEqual(old.publish(0, next), ['r1 online', 'r2 online']);
-  // The old leader dies; r2 stops; nobody publishes.
+  // The old leader dies and r2 stops, so no member publishes that r2 is offline.
   for (let nowMs = 500; nowMs <= 5000; nowMs += 500) {
     next.presence.heartbeat(beat('r1'), standing, nowMs);
     next.presence.listened(nowMs);
@@ -81,7 +81,7 @@ test('a member that did not listen for a while makes nobody offline', (t) => {
   paused.presence.hello(hello('r1'), null, 0);
   paused.publish(0);
   paused.presence.listened(100);
-  // The process was stopped for a minute and goes on.
+  // The process was stopped for a minute, and resumes.
   paused.presence.listened(60_000);
   t.deepEqual(paused.publish(60_000), []);
   for (let nowMs = 60_500; nowMs <= 67_500; nowMs += 500) paused.presence.listened(nowMs);
@@ -109,7 +109,8 @@ test('time in which a member was slow to listen counts little: routers that spea
   slow.presence.listened(0);
   for (const id of ['r1', 'r2']) slow.presence.hello(hello(id), null, 0);
   slow.publish(0);
-  // The member listens only every 1.9 s, each time before it reads the heartbeats of r1, last heard 3.8 s ago.
+  // The member runs only every 1.9 s, and checks presence before it reads heartbeats. So r1 seems silent for up to 3.8
+  // s.
   let nowMs = 0;
   const seen: string[] = [];
   while (nowMs < 30_000) {
@@ -286,7 +287,7 @@ test('a router that restarts, or only connects again, is no copy of itself', (t)
     const nowMs = life * 1000;
     presence.hello(hello('r1', { incarnation: life }), null, nowMs);
     presence.hello(hello('r1', { incarnation: life }), null, nowMs + 100);
-    // The last word of the one before arrives late.
+    // The last heartbeat of the previous incarnation arrives late.
     presence.heartbeat(beat('r1', { incarnation: life - 1 }), standing, nowMs + 200);
     presence.heartbeat(beat('r1', { incarnation: life }), standing, nowMs + 300);
     t.false(presence.isTwin({ router: 'r1', incarnation: life }));
@@ -317,7 +318,7 @@ test('routers that were heard before a restart are away, with when they were hea
   after.recall(known, 50, 1_060_000);
   const [view] = after.view(standing, 50);
   t.like(view, { id: 'r2', online: false, version: '1', lastContactMs: 61_000 });
-  // Another member says that it is online: this one has not listened long enough to contradict.
+  // Another member publishes that r2 is online. This member has not listened long enough to contradict it.
   after.published('r2', true);
   t.deepEqual(after.unpublished(50), []);
   after.heartbeat(beat('r2'), standing, 60);

@@ -1,7 +1,7 @@
 /**
- * Events counted at both ends, among real processes: the acknowledged writes, the controllers' journal, and the changes that
- * each of many routers got. None lost, none applied twice, none refused as old. `npm run bench routers -- --routers 10000`
- * does the same with many.
+ * Compares the acknowledged writes, the controllers' journal and the changes that each router received, with real
+ * processes. No change may be lost, applied twice, or rejected as old. `npm run bench routers -- --routers 10000` runs
+ * the same check at scale.
  */
 import test, { type ExecutionContext } from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';

@@ -1,6 +1,6 @@
 /**
- * The promises to routers, each against real clients, the real service and a real nats-server. The tests take turns: side by
- * side, their clusters would share one event loop, and miss each other's heartbeats.
+ * Tests each guarantee for routers, with real clients, the real service and a real nats-server. The tests run serially,
+ * because concurrent clusters would share one event loop and miss heartbeats.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ import { clusterFor, endpointIds, inSync, liveRouter, router } from './support/w
 const test = ava.serial;
 const subjects = subjectsOf(clusterName);
 
-// The promises of docs/routers.md, in its words: each test of one is named after it.
+// The guarantees as docs/routers.md words them. Each test's title begins with the guarantee that it covers.
 const neverWithout = 'a router never ends up without controllers';
 const neverDropped = 'it never drops a new event as old';
 const neverMissed = 'it never misses an event, and applies none twice';
@@ -63,7 +63,7 @@ test(`${neverWithout}: an empty list of controllers is never accepted, and the o
 test(`${neverWithout}: a hello that brings a bad list costs the router only the list`, async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
-  // A controller whose code is broken in just the way that once cut routers off.
+  // Simulate a faulty controller that sends an empty list, which could cut routers off.
   cluster.endpoints = { ...cluster.endpoints, controllers: [] } as unknown as typeof cluster.endpoints;
   const { client, alarms } = await liveRouter(t, cluster);
   await inSync(t, cluster, client);
@@ -84,7 +84,7 @@ test(`${neverWithout}: a controller that is behind what a router holds gives it 
   cluster.elect('n2');
   const again = await liveRouter(t, cluster, { dataDirectory: directory });
   t.deepEqual(endpointIds(again.client), ['n1', 'n2']);
-  // Now they have, and the new leader says so.
+  // The controllers catch up, and the new leader broadcasts the current list.
   for (const each of cluster.controllers.values()) Object.assign(each, { endpoints: null, isCurrent: true });
   cluster.setMembers(['n2', 'n3']);
   await eventually(() => endpointIds(again.client)?.[1] === 'n3', { what: 'the newest list' });
@@ -178,7 +178,7 @@ test(`${neverWithout}: the last good list on disk is enough when the configured 
 });
 
 test(`${neverWithout}: a running router finds controllers through addresses that it has learned`, async (t) => {
-  // Two servers that know nothing of each other: only the list of controllers leads from one to the other.
+  // The two servers are not clustered, so the router can find the second one only through the list of controllers.
   const [one, two] = await Promise.all([startNatsServer(), startNatsServer()]);
   t.teardown(() => Promise.all([one.kill(), two.kill()]));
   const source = new ModelSource();
@@ -199,7 +199,8 @@ test(`${neverWithout}: each committed change of membership reaches the routers, 
   cluster.setMembers(['n1', 'n2']);
   await eventually(() => endpointIds(client)?.length === 2, { what: 'the list of two' });
   t.deepEqual(endpointIds(client), ['n1', 'n2']);
-  // No leader broadcasts this one; the next leader does not either, for it finds it already so: the heartbeat tells.
+  // This change happens without a leader, and the next leader sees nothing new to broadcast. The router's heartbeat
+  // reveals its outdated list.
   cluster.leader = null;
   cluster.setMembers(['n1', 'n2', 'n3']);
   cluster.leader = 'n3';
@@ -220,7 +221,7 @@ test(`${neverDropped}: a new timeline makes the router take the whole model agai
   await inSync(t, cluster, client);
   t.is(client.model.size, 2);
   t.is(client.model.position?.timeline.epoch, 2);
-  // And goes on from there.
+  // The router then follows the new timeline.
   cluster.put('service', 'later');
   await inSync(t, cluster, client);
 });
@@ -235,7 +236,7 @@ test(`${neverDropped}: a router follows from legacy indexes to Raft indexes and 
   cluster.put('service', 'first-in-cluster');
   await inSync(t, cluster, client);
   t.is(client.model.position?.indexType, 'raft');
-  // Nothing but the new entity: taking the whole model again disturbs no application.
+  // Only the new entity is reported, so reloading the whole model does not disturb the application.
   t.deepEqual(
     changes.filter((change) => change.position.timeline.epoch === 2).map((change) => change.entity.id),
     ['first-in-cluster'],
@@ -366,7 +367,7 @@ test(`${neverMissed}: a follower that is behind leads no router back`, async (t)
   cluster.put('service', 's1');
   cluster.replicasFollow = false;
   const { client } = await liveRouter(t, cluster);
-  // Only the router hears of these; all controllers lag.
+  // Only the router receives these changes, and all controllers lag.
   const second = cluster.source.put('service', 's2');
   const third = cluster.source.put('service', 's3');
   cluster.publishChange(second);
@@ -433,7 +434,7 @@ test(`${onlyUnderstood}: a change of a kind that a newer version made stops no r
     new Set(['created s1', 'created s2', 'created s3']),
   );
   t.is(changes.length, 3);
-  // Also where it is the last one for a while, and nothing after it shows that it was missed.
+  // The router must also fetch such a change if no later event reveals the gap.
   newer('s4');
   await inSync(t, cluster, client);
 });
@@ -476,7 +477,7 @@ test('a change of leader publishes no false transition', async (t) => {
     await eventually(() => beats(id) > before + 5, { what: `${id} to lead for a while` });
   }
   t.deepEqual(cluster.routerEvents('r1'), ['router-online']);
-  // A controller that has just come and leads at once.
+  // A controller that becomes leader right after it starts must not publish the event again.
   await cluster.add('n4');
   cluster.elect('n4');
   await eventually(() => beats('n4') > 5, { what: 'n4 to lead for a while' });
@@ -592,7 +593,7 @@ test('after a mass reconnect each question of a router is answered once, by one 
     () => sum(answered().map((each) => each?.hellos)) === sum(routers.map(({ client }) => client.counters.hellos)),
     { what: 'as many answers as questions', show: () => answered() },
   );
-  // All 40 would go to one of three controllers by chance once in 10^18 runs.
+  // The chance that all 40 routers go to the same one of three controllers is 1 in 10^18.
   t.true(answered().filter((each) => (each?.hellos ?? 0) + (each?.pages ?? 0) > 0).length > 1);
 });
 
@@ -704,7 +705,7 @@ test('routers upgraded first, then one controller of three, then the others: nob
     ['n2', 1],
     ['n3', 1],
   ]);
-  // Clusters of one controller each stand for one cluster of three: they share source, name and server.
+  // Three clusters of one controller simulate one cluster of three. They share the source, the name and the server.
   const running = new Map<string, FakeCluster>();
   const start = async (id: string, max: number): Promise<FakeCluster> => {
     await running.get(id)?.kill(id);
@@ -730,7 +731,8 @@ test('routers upgraded first, then one controller of three, then the others: nob
   upgraded.client.on('phase', (phase) => phases.push(phase));
   change(first, 's1');
   await inSync(t, first, upgraded.client);
-  // One controller of three is new; a router that speaks nothing older finds it each time, though two of three refuse it.
+  // One controller of three is upgraded. A router that speaks only the new version must find it every time, although
+  // the other two refuse it.
   const second = await start('n2', 2);
   const witness = await openConnection({ servers: [nats.url], name: 'witness' });
   t.teardown(() => witness.close());
@@ -742,7 +744,7 @@ test('routers upgraded first, then one controller of three, then the others: nob
     );
     change(first, `s2-${index}`);
     await inSync(t, first, ahead.client);
-    // Nor do those that refuse it get it back when it is told to say hello again.
+    // When the router is told to say hello again, it must not go back to the controllers that refuse it.
     const hello = (node?: string) => subjects.routerRequest(`ahead-${index}`, 'hello', node);
     const greeted: string[] = [];
     for (const node of [undefined, 'n1', 'n2', 'n3'])
@@ -784,7 +786,7 @@ test('a router that is disabled in the model is refused at once, and comes back 
 test('a disabled router gets no model, and one that missed the word is told again', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
-  // No controller told it when this changed: as if the word was lost, and a new leader had not been there.
+  // Disable the router without notifying it, as if the notice was lost and the new leader had joined later.
   cluster.source.put('router', 'r1', 'r1', { disabled: true });
   cluster.follow();
   await cluster.kill('n1');

@@ -1,6 +1,6 @@
 /**
- * The router in Python, written from docs/routers.md with its standard library alone, holds what the controllers hold.
- * promises-counted.test.ts takes it through a killed leader and a restore.
+ * The Python router, which is written from docs/routers.md with only the standard library, must hold the same model as
+ * the controllers. promises-counted.test.ts also tests it with a killed leader and a restore.
  */
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
@@ -37,13 +37,13 @@ import { hasPython, startPythonRouter } from './support/python.js';
   for (let number = 0; number < 20; number += 1) await create(`paused-${number}`);
   router.process.resume();
   await holdsTheSame('what came while it hung');
-  // Verified by what each router reports of its model.
+  // The migration verifies the hash that each router reports of its model.
   const { startedAt, finishedAt } = await cluster.run({ workflow: 'migrate' });
   t.log(`migrated in ${(finishedAt ?? 0) - startedAt} ms`);
   await create('migrated');
   await holdsTheSame('the new history');
 
-  // Numbers and keys that json.dumps writes or sorts in another way than RFC 8785.
+  // Numbers and keys that json.dumps writes or sorts differently from RFC 8785.
   const unusual = { numbers: [0.00001, 1e-6, 1.5e-7, -2e-10, 5e-324, 1e15 + 0.5, 2 ** 53 - 1], '😀': 1, ﬁ: null };
   const spec = (listen: number) => ({ type: 'proxy.v1', data: { listen, unusual } });
   await createWhenReady(cluster.api, { kind: 'configType', name: 'proxy.v1', spec: { schema: { type: 'object' } } });
@@ -72,7 +72,7 @@ import { hasPython, startPythonRouter } from './support/python.js';
   );
   t.is(view.position?.indexType, 'raft');
 
-  // A message of an unknown version, and an alert that is none, get a refusal that says so.
+  // A message of an unknown version and an invalid alert are each refused with the matching error.
   const subjects = subjectsOf(cluster.name);
   const other = await openConnection({
     servers: [cluster.natsUrl],

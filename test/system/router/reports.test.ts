@@ -1,4 +1,4 @@
-/** Reports of real router clients, through real controllers, to the wait of the command line. */
+/** Follows the reports of real router clients through real controllers to `--wait` on the command line. */
 import test, { type ExecutionContext } from 'ava';
 import { prepareWait, type WaitSettings, waitForRouters } from '../../../console/cli/commands/routers/wait.js';
 import { Output } from '../../../console/cli/output/output.js';
@@ -59,7 +59,10 @@ async function wait(position: Position | null, given: Partial<WaitSettings> = {}
   return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
 }
 
-/** After a rejection, the wait gives the other routers only two seconds, which a busy machine may exceed. */
+/**
+ * Waits until all routers have reported. After a rejection, `--wait` gives the other routers only two seconds, which a
+ * busy machine may exceed.
+ */
 async function allHaveReported(position: Position): Promise<Position> {
   await eventually(
     async () => (await api.request('routers.rollout', { position, prompt: true })).counts.pending === 0,

@@ -1,4 +1,7 @@
-/** The conversation of a router with its controllers: hello, waits, heartbeats, alerts. Pure: time is handed in. */
+/**
+ * The state machine of a router's exchange with its controllers: hello, waits, heartbeats and alerts. It is pure, and
+ * the tests pass in the time.
+ */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { EndpointList, HelloReply } from '../../../messaging/index.js';

@@ -1,4 +1,4 @@
-/** `quorate auth` from the command line, with a real nats-server that reads what it makes, and a real controller behind it. */
+/** Runs `quorate auth` from the command line. A real nats-server and a real controller use the files that it writes. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -130,7 +130,7 @@ test('two processes that change a deployment at once both do', async (t) => {
     );
 });
 
-/** One server and one controller for all that follows. */
+/** One server and one controller, shared by the following tests. */
 const running = (async () => {
   const secured = await startSecuredServer({
     cluster: 'demo',
@@ -169,11 +169,11 @@ test.serial('an operator who is added may look, and one who only looks may not c
   const written = await run('model', 'create', 'service', '--name', 'web', ...as);
   t.is(written.code, 1);
   t.regex(written.stderr, /nats-refused/);
-  // Her key does not speak for another operator.
+  // Her key cannot be used under another operator's name.
   t.is((await run('members', '--as', 'alice', ...common, ...seed('operator', 'carol'), '--timeout', '2s')).code, 1);
 
   const connection = await secured.connect({ role: 'operator', name: 'carol' });
-  // Keys that are good stay connected while another one is taken away.
+  // Connections with valid keys stay open when another key is revoked.
   const stays = await secured.connect({ role: 'operator', name: 'bob' });
   const closed = connection.closed();
   const seedFile = store.seedFile({ role: 'operator', name: 'carol' });
@@ -194,7 +194,7 @@ test.serial('the key names the author of a change, whatever the message claims',
     if (event.namespace === 'entityChange') heard.push(event);
   });
   const alice = await secured.connect({ role: 'operator', name: 'alice' });
-  // The body claims another name, but the subject, which her key binds, identifies her.
+  // The body claims another name, but the author is taken from the subject, which her key restricts to her own name.
   const claims = { by: 'bob', from: 'bob', author: 'bob' };
   const body = {
     v: 1,
@@ -292,7 +292,7 @@ test.serial(
     t.regex((await run('auth', 'revoke', 'router', 'edge-1', ...auth)).stdout, /^✔/);
     t.regex((await run('router', 'enrol', '--token', withdrawn, '--data-dir', directory)).stderr, /enrolment-refused/);
 
-    // The key that was revoked is not let in again, so the router makes another.
+    // A revoked key is never accepted again, so the router creates a new one.
     t.is((await run('router', 'enrol', '--token', await tokenOf(), '--data-dir', directory)).code, 0);
     t.is(await refusalOf(secured, path.join(directory, 'router.seed.revoked')), 'nats-refused');
     await router.stop();
@@ -335,7 +335,7 @@ test.serial('a token that has expired is good for nothing', async (t) => {
     path.join(temporaryDirectory('edge-8'), 'data'),
   );
   t.regex(late.stderr, /expired/);
-  // The registrar judges by its own clock, and not by the router's.
+  // The registrar checks the expiry against its own clock, not the router's.
   const { enrolled } = await import('../../../console/auth/deployment.js');
   const { store } = await running;
   const error = t.throws(() => enrolled(store.read(), 'edge-8', 'U', expiresAt), { instanceOf: QuorateError });
@@ -365,7 +365,7 @@ test.serial(
       ['status', '--json'],
     ]) {
       const { code, stderr } = await callWorkflow([...words, ...as]);
-      // Two voters are a warning.
+      // Two voters cause only a warning, so the exit code is still 0.
       t.is(code, 0, `${words.join(' ')}: ${stderr}\n${second.logs()}`);
     }
     t.is((await client.request('members.list', {})).leader, 'ctrl2');
@@ -399,7 +399,10 @@ test.serial(
   },
 );
 
-/** Another machine, for the guard. The kernel refuses TCP to a broadcast address, so no test can connect to anything there. */
+/**
+ * A non-local address for testing the `--insecure` guard. The kernel refuses TCP to a broadcast address, so no test can
+ * connect to anything there.
+ */
 const elsewhere = '255.255.255.255:4222';
 
 test('beyond this machine nothing starts without authentication or TLS, unless --insecure says so', async (t) => {
@@ -422,7 +425,7 @@ test('beyond this machine nothing starts without authentication or TLS, unless -
     t.notRegex(await reasons('--nats', `nats://${host}:1`, '--timeout', '1s'), /\(insecure\)/, host);
   const node = ['node', '--id', 'n1', '--data-dir', temporaryDirectory('n1')];
   t.regex((await run(...node, '--nats', `nats://${elsewhere}`)).stderr, /\(insecure\)/);
-  // Routers are told to come from elsewhere.
+  // The guard also applies to a non-local address that is only advertised to routers.
   t.regex(
     (await run(...node, '--nats', 'nats://127.0.0.1:1', '--advertise', `nats://${elsewhere}`)).stderr,
     /\(insecure\)/,

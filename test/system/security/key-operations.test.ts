@@ -1,4 +1,6 @@
-/** Taking a key from a controller is an operation: it has a record, excludes other operations, and survives the leader's death. */
+/**
+ * Revoking a controller's key is an operation: it has a record, excludes other operations, and survives a leader crash.
+ */
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import path from 'node:path';
@@ -16,7 +18,7 @@ const test = hasLoopbackHosts ? ava.serial : ava.serial.skip;
 /** Higher than any process id of Linux. */
 const unusedPid = 2 ** 22 + 1;
 
-/** The world, once all three voters are healthy and the leader would start a key operation. */
+/** Returns the test cluster once all three voters are healthy and the leader would start a key operation. */
 async function ready() {
   const started = await world();
   const isReady = async (): Promise<boolean> => {
@@ -134,7 +136,7 @@ test('the operation of a suspended command fails, and the command then revokes n
   t.timeout(180_000);
   const { auth, credsOf, store } = await ready();
   const old = copyOf(credsOf('ctrl3'));
-  // The command reads the holder of the lock just before it revokes. A pipe in its place suspends the whole process there.
+  // The command reads the lock file just before it revokes. Replacing the file with a pipe blocks the process there.
   const lock = path.join(store.directory, 'auth.lock');
   execFileSync('mkfifo', [lock]);
   const command = await startQuorate(['auth', 'revoke', 'controller', 'ctrl3', '--yes', '--dir', store.directory]);

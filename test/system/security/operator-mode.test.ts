@@ -216,7 +216,7 @@ test('a leaf node carries its routers and nothing else, hears revocations, and a
   await client.request('model.create', { kind: 'service', name: 'behind-the-leaf' });
   await router.waitForLog('behind-the-leaf');
 
-  // Not even a valid key of an admin reaches the API from there.
+  // Even a valid admin key cannot reach the API through the leaf node.
   const aliceFile = store.credsFile({ role: 'operator', name: 'alice' });
   const behind = await connect(aliceFile, [url], subjectsOf('demo').inbox('operator', 'alice'));
   const asked = createApiClient({ connection: behind, cluster: 'demo', from: 'alice', timeoutMs: 1_000 });

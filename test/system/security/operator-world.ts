@@ -1,6 +1,6 @@
 /**
- * Three clustered nats-servers in operator mode with three controllers, started at the first use, and what tests do with them.
- * QUORATE_TEST_NATS_SERVER names another nats-server to try.
+ * Three clustered nats-servers in operator mode with three controllers, started on first use, and helpers for tests.
+ * `QUORATE_TEST_NATS_SERVER` selects another nats-server binary.
  */
 import { copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -17,7 +17,10 @@ import { eventually } from '../../support/wait.js';
 
 export const ids = ['ctrl1', 'ctrl2', 'ctrl3'];
 
-/** After a rotation, a leader transfers its leadership to return to its own NATS server. Checks refuse a workflow in that moment. */
+/**
+ * Runs a command, and retries if a leadership transfer made a check refuse it. After a key rotation, a leader transfers
+ * its leadership so that it can return to its own NATS server.
+ */
 function callBetweenTransfers(args: readonly string[]) {
   const attempt = async () => {
     const result = await callQuorate(args);
@@ -60,7 +63,7 @@ async function startWorld() {
     what: 'the controllers',
     timeoutMs: 90_000,
   });
-  /** Checks refuse a workflow during an election, and while a busy machine makes round trips or syncs slow. */
+  /** Runs `quorate members` with retries, because checks refuse a workflow during an election or on a slow machine. */
   const changeMembers = async (...args: readonly string[]): Promise<readonly string[]> => {
     const refusals: string[] = [];
     const attempt = async (): Promise<boolean> => {
@@ -82,7 +85,7 @@ async function startWorld() {
 let started: ReturnType<typeof startWorld> | undefined;
 export const world = () => (started ??= startWorld());
 
-/** What each server says to a key. */
+/** Tries a key on each server, and returns `accepted` or the error code for each. */
 export async function trials(credsFile: string, servers?: readonly string[]): Promise<readonly string[]> {
   const { connect, urls } = await world();
   const tryOn = (url: string) =>

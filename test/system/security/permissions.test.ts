@@ -141,7 +141,7 @@ const subscribing: Readonly<
     [s.apiTo('leader'), controllers],
     [s.apiTo('ctrl1'), ctrl1],
     [s.apiTo('all'), controllers],
-    // Only in the queue group: one answers.
+    // Subscriptions are allowed only in the queue group, so that one controller answers.
     [s.apiTo('any'), []],
     [`${s.apiTo('any')} controllers`, controllers],
     [`${s.apiTo('any')} others`, []],
@@ -254,7 +254,10 @@ async function connected(who: Who, mode: KeyMode = 'static'): Promise<Tried> {
   return { connection, refused };
 }
 
-/** NATS reports refusals before it answers the flush; the watcher of refusals runs after that. */
+/**
+ * Waits until all refusals are recorded. NATS sends them before it answers the flush, and their watcher runs after
+ * that.
+ */
 async function settled(connection: NatsConnection): Promise<void> {
   await connection.flush();
   await new Promise((resolve) => setImmediate(resolve));
@@ -265,7 +268,7 @@ const rows = (table: typeof publishing, further: typeof furtherPublishing) => [
   ...further,
 ];
 
-// In operator mode, a server trusts one deployment.
+// In operator mode, a server trusts only one deployment, so there is no other cluster to test.
 const cases = keyModes.flatMap((mode) =>
   (Object.keys(principals) as Who[]).filter((who) => mode === 'static' || !isOther(who)).map((who) => ({ who, mode })),
 );
@@ -363,7 +366,7 @@ test('a stranger is not let in: without a key, with an unknown one, without TLS,
   store.newSeed('router', 'stranger');
   t.is(await refusal({ ...common, tls, nkeySeedFile: stranger }), 'nats-refused');
   t.not(await refusal({ ...common, servers: [`nats://127.0.0.1:${port}`] }), 'connected');
-  // An authority that did not sign the server's certificate.
+  // Without the CA file, the client does not trust the server's certificate.
   const nkeySeedFile = store.seedFile(principals['admin alice']);
   t.is(await refusal({ ...common, nkeySeedFile }), 'nats-unreachable');
 });

@@ -1,4 +1,6 @@
-/** Static keys on two clustered NATS servers, of version 2.9 where it is installed, each with its own copy of the folder. */
+/**
+ * Static keys on two clustered NATS servers, each with its own copy of the folder. Uses NATS 2.9 if it is installed.
+ */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -36,7 +38,7 @@ async function startWorld() {
     hosts.map((host) => {
       const folder = path.join(root, host);
       cpSync(store.natsFolder, folder, { recursive: true });
-      // The registrar of the releases could not ask controllers.
+      // Simulate a folder from an earlier release, in which the registrar may not query controllers.
       const accounts = path.join(folder, 'accounts.conf');
       writeFileSync(
         accounts,

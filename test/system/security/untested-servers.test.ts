@@ -1,4 +1,7 @@
-/** A revocation is not reported as done for a server that only says that it has it. No controller runs here that could test one. */
+/**
+ * A revocation is not reported as done for a server that only confirms it, without a test of the revoked key. No
+ * controller runs here that could make that test.
+ */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
@@ -85,7 +88,8 @@ test('behind a load balancer, a test counts only for the server that has refused
     what: 'the route between the servers',
     timeoutMs: 60_000,
   });
-  // The connections are: the push, the revoked key, and the valid key until it reaches the same server.
+  // The command connects for the push, then with the revoked key, then with a valid key until it reaches the same
+  // server.
   t.regex((await revoke(first)).stdout, /^▲.*\n.*1 of 2 servers; confirmed by 127.0.0.1, but not tested there\n/);
   t.regex(
     (await revoke(second, first, second, first)).stdout,
@@ -100,7 +104,7 @@ test('a leaf node leaves a server that hangs', async (t) => {
   const leaf = await startFromFolder(folder);
   const hubs = () =>
     [...leaf.logs().matchAll(/(127\.0\.0\.\d):.*Leafnode connection created.*quorate-demo/g)].map(([, hub]) => hub);
-  // A link that is still being set up has a timeout of its own.
+  // Wait until the link is established, because a link that is still being set up has a different timeout.
   await eventually(async () => JSON.parse((await auth('push', '--json')).stdout).seen, {
     what: 'the link',
     timeoutMs: 60_000,

@@ -1,4 +1,4 @@
-/** Commands find out whose creds they have been given, and the commands of `quorate auth` work with servers that want TLS first. */
+/** Commands detect whose creds they were given, and `quorate auth` works with servers that require TLS first. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -24,12 +24,12 @@ import { fakeContext, type Given } from '../../support/context.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-// Tests that run in turn share one worker thread of storage.
+// The tests run serially, so that they share one storage worker thread.
 const test = ava.serial;
 
 const everyMs = 3_600_000;
 
-/** Virtual time with the form that controllers take. */
+/** A virtual clock with the interface that controllers expect. */
 class ScheduleClock {
   readonly virtual = new VirtualClock();
   /** How far the time of day is ahead of the monotonic time. */
@@ -64,7 +64,9 @@ interface Setting {
   readonly backups: ScheduledBackups;
   /** Files in the folder, in the order of their names. */
   readonly files: () => readonly string[];
-  /** Lets so much time pass, and then waits until this is so: writing takes real time. */
+  /**
+   * Advances virtual time by `ms`, and then waits until `isSo` returns true, because writing a backup takes real time.
+   */
   readonly after: (ms: number, isSo: () => boolean, what: string) => Promise<void>;
 }
 
@@ -157,7 +159,7 @@ test('files of others are never deleted, whatever they are called', async (t) =>
 });
 
 test('nor is what another controller has written under the same name', async (t) => {
-  // As `n1` of the cluster `a-c` and `c-n1` of the cluster `a` would, in one folder.
+  // In a shared folder, `n1` of the cluster `a-c` and `c-n1` of the cluster `a` would use the same file names.
   const { backups, storage, folder, files, after } = await setting();
   const other = openStorage({
     directory: temporaryDirectory('other'),

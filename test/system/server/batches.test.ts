@@ -1,4 +1,6 @@
-/** Writes that share a message: the API client against a real controller, and against one that knows no batches. */
+/**
+ * Writes that share a message: the API client against a real controller, and against one that does not support batches.
+ */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -9,7 +11,7 @@ import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 
 const subjects = subjectsOf('test');
-/** No attempt is repeated because the machine is slow, so messages can be counted. */
+/** Long timeouts prevent retries on a slow machine, so that messages can be counted. */
 const patiently = { timeoutMs: 60_000, attemptMs: 60_000 };
 
 const cluster = await startCluster({ controllers: 1 });

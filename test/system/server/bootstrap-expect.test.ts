@@ -1,6 +1,7 @@
 /**
- * Controllers started by one command begin exactly one cluster. In many small worlds, messages are lost, links are cut, and
- * processes restart with their disks. A cluster is served by a majority of one plan's controllers that reach each other.
+ * Controllers that are started with the same command found exactly one cluster. In many small simulations, messages are
+ * lost, links are cut, and processes restart with their disks. A cluster counts as serving if a majority of one plan's
+ * controllers reach each other.
  */
 import test from 'ava';
 import type { NodeStatus } from '../../../messaging/index.js';
@@ -183,7 +184,7 @@ class World {
     const bootstrapper: Bootstrapper = new Bootstrapper(context, {
       board,
       earlier: new EarlierCluster(context, { board }),
-      // The majority keeps founders apart; the lock is for those that begin alone.
+      // The majority already prevents a second cluster. The lock is needed only by a controller that bootstraps alone.
       bootstrapLock: { take: () => undefined, hold: async () => undefined, release: () => undefined },
       report: machine,
       replica: { member: undefined },
@@ -197,7 +198,7 @@ class World {
     bootstrapper.start();
   }
 
-  /** Lets each controller serve that reaches a majority of its plan. */
+  /** Simulates elections: each controller that reaches a majority of its plan starts to serve. */
   elect(): void {
     for (const machine of this.machines) {
       const { plan } = machine;

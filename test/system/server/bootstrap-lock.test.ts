@@ -1,4 +1,4 @@
-/** Only one controller begins a cluster of its own, however slow the others are. */
+/** Only one controller bootstraps a cluster, however slow the others are. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { BootstrapLock } from '../../../node/server/start/bootstrap-lock.js';
@@ -6,7 +6,7 @@ import { nodeStatus } from '../../core/workflows/world.js';
 import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 
-/** Time passes at once: no test waits for anybody's patience. */
+/** A clock whose timers fire at once, so that no test waits for a timeout. */
 function hurriedClock() {
   let now = 0;
   const after = (delayMs: number, call: () => void): (() => void) => {

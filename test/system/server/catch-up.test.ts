@@ -1,6 +1,6 @@
 /**
- * When a controller may speak to routers of the present: not while others have committed more than it has applied. The last test is the
- * sequence in which a new leader once told all routers of the members as they had been before.
+ * A controller must not present its state to routers as current while committed entries are still unapplied. The last
+ * test covers a new leader, which could otherwise send all routers an outdated list of members.
  */
 import test from 'ava';
 import { parseJson } from '../../../messaging/api-client.js';
@@ -17,7 +17,7 @@ import { clockAt, fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 
-/** A controller whose reads are answered by hand, and whose time is. */
+/** A controller whose reads and clock the test controls. */
 function controller() {
   const reads: ReadCallback[] = [];
   let leadership: Leadership = { role: 'follower', term: 1 } as Leadership;
@@ -130,7 +130,7 @@ test('a new leader that does not know yet what is committed tells routers of no 
         id,
         url: nats.url,
         voters: ids,
-        // Leadership moves only by transfer here, and not because the machine stood still.
+        // The long election timeout ensures that leadership moves only by transfer, even if the machine stalls.
         timing: { ...defaultTiming, electionTimeoutTicks: 10 * defaultTiming.electionTimeoutTicks },
         onLeadership: () => onLeadership.get(id)?.(),
         hears: (message) => (id === 'a' ? knowingOf(message, heldAt) : message),
@@ -143,7 +143,7 @@ test('a new leader that does not know yet what is committed tells routers of no 
   await propose(old, describe('a', 'nats://a:4222'));
   await eventually(() => listOf(a)?.controllers.length === 1, { what: 'a to have applied it' });
 
-  // Committed by the others, and in the log of a; but nobody has told a that it is.
+  // The next entry is committed and is in a's log, but a does not learn that it is committed.
   heldAt = a.member.core.commit;
   const committed = await propose(old, describe('b', 'nats://b:4222'));
   t.true(committed.ok);
@@ -201,7 +201,7 @@ function describe(id: string, address: string) {
   return { type: 'member.describe', member } as const;
 }
 
-/** The message as it would be if its sender knew no more to be committed than this. */
+/** Caps the commit index in a message at `commitMax`. */
 function knowingOf(message: Message, commitMax: number): Message {
   return 'commit' in message ? { ...message, commit: Math.min(message.commit, commitMax) } : message;
 }

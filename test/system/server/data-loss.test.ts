@@ -1,4 +1,7 @@
-/** The advice and the marks of a controller that is out of service. test/system/e2e tests the behaviour: damage, recover. */
+/**
+ * The advice and the marks of a controller that is out of service. damage.test.ts and recover.test.ts in
+ * test/system/e2e test the behaviour.
+ */
 
 import { join } from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** A snapshot whose reader is gone does not stay on the controller's disk. */
+/** A snapshot whose download was abandoned is deleted from the controller's disk. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import test from 'ava';

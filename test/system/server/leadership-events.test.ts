@@ -4,7 +4,7 @@ import type { Role } from '../../../node/raft/index.js';
 import { LeadershipNews, leaderlessAfterMs } from '../../../node/server/leader/leadership-events.js';
 import { fakeContext } from '../../support/context.js';
 
-/** One member's news, and a clock that is moved by hand. */
+/** Records the leadership events of one member, with a clock that the test advances. */
 function member() {
   const told: string[] = [];
   let timers: { readonly at: number; readonly call: () => void }[] = [];

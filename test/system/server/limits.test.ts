@@ -1,4 +1,4 @@
-/** The limits for one sender: its flood blocks neither the event loop nor the answers to others. */
+/** The limits per sender: a flood from one sender blocks neither the event loop nor the answers to other senders. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type ApiResponse, apiResponseSchema } from '../../../messaging/schemas/api.js';
@@ -37,12 +37,12 @@ interface Work {
   readonly number: number;
   readonly bytes?: number;
   readonly from?: string;
-  /** How long a step of it takes, and how many steps it has. */
+  /** The duration of one step of the work, and the number of steps. */
   readonly ms?: number;
   readonly steps?: number;
 }
 
-/** Work is as long as it says, by a clock of its own. */
+/** Creates a queue with a fake clock, which each step of work advances by its `ms`. */
 function queueOf(done: number[], limits: Partial<TurnQueueOptions<Work>> = {}) {
   let nowMs = 0;
   const steps = new Map<Work, number>();
@@ -178,7 +178,7 @@ async function serverWith(requestsPerSecondMax: number) {
     'operation.list': () => ({ operations: [] }),
     'model.delete': () => ({}),
   } as unknown as ApiHandlers;
-  // Time stands still, so the allowance is not refilled.
+  // The clock is frozen, so the rate limit's allowance is not refilled.
   const server = new ApiServer(fakeContext({ connection, subjects, log, config: { requestsPerSecondMax } }));
   server.start(handlers);
   await connection.flush();

@@ -30,7 +30,7 @@ const holding = (id: string, position: Position | null, clusterId: string | null
   entities: 20,
 });
 
-/** A cluster of three at index 10, whose leaders come and go. */
+/** A cluster of three at index 10, whose leader changes between checks. */
 class Cluster {
   now = 0;
   holdings: readonly Holding[] = [];
@@ -59,7 +59,7 @@ class Cluster {
     return this.#meta.position;
   }
 
-  /** A new leader looks once. Returns the epoch afterwards, and the alarms. */
+  /** Runs one check on a new leader. Returns the resulting epoch, followed by the alarms. */
   async look(): Promise<readonly (number | string)[]> {
     const routers = {
       positions: () => [],

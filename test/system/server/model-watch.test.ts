@@ -21,7 +21,7 @@ function statusOf(node: string, { incarnation = 1, alarm = '', role = 'follower'
   return { ...nodeStatus(node, 'member', null), ...changes } as NodeStatus;
 }
 
-/** The watch of n1. `hashes` are the members' models; a member without one cannot be compared. */
+/** Creates the model watch of n1. `hashes` has each member's model hash; a member without one cannot be compared. */
 function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   const time = new VirtualClock();
   const after: Clock['after'] = (delayMs, call) => {
@@ -58,7 +58,7 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   return { watch, time, notes, seen, hear, isAlarmed };
 }
 
-/** A leader that has compared equal models, after which the model of n3 has changed unseen. */
+/** A leader that has found the models equal, after which the model of n3 has changed unnoticed. */
 async function afterUnseenChange() {
   const hashes: Record<string, string> = { n1: 'a', n2: 'a', n3: 'a' };
   const leader = watchOf(hashes);

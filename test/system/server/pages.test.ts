@@ -31,7 +31,7 @@ interface Asked {
   readonly after?: string;
 }
 
-/** The whole page, and in how many pieces it was read; the model has moved on at each. */
+/** Reads a whole page, and counts the pieces in which it was read. The model's position advances between pieces. */
 function read(store: MemoryModelStore, asked: Asked) {
   let index = 0;
   const reading = pageReading(store, { kind: 'service', ...asked }, () => {
@@ -64,7 +64,7 @@ test('page after page, with and without a filter, is the whole list', (t) => {
     for (const limit of [1, 97, 1_000]) {
       const whole = store.list('service', { limit: 5_000, filter }).map(({ id }) => id);
       const ids: string[] = [];
-      // With one at a time, the last few are enough.
+      // With a limit of 1, reading only the last few entities is enough.
       if (limit === 1) ids.push(...whole.slice(0, -5));
       for (let more = true; more; ) {
         const page = read(store, { limit, filter, after: ids.at(-1) });

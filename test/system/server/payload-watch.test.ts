@@ -1,4 +1,4 @@
-/** NATS servers that carry too little: an alarm says so, no controller ends, and the remedy that it names helps. */
+/** If the `max_payload` of NATS is too low, an alarm reports it, no controller exits, and the alarm's remedy works. */
 import test from 'ava';
 import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { startCluster } from '../../support/cluster.js';
@@ -28,7 +28,7 @@ test('where NATS carries too little an alarm says so, no controller ends, and a 
   };
   for (const half of ['first', 'second']) {
     const done = enlarge('large', half);
-    // Twice the tags are in no message any more: neither in the event nor in the answer.
+    // With both halves of the tags, the entity fits neither in the event nor in the answer.
     if (half === 'second') await t.throwsAsync(done, { message: /too-large|bytes/ });
     else await done;
   }

@@ -1,4 +1,4 @@
-/** A controller's connections go back to its own NATS server when that is there again: one after the other. */
+/** A controller's connections return to its own NATS server, one at a time, when that server is back. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { returnHome } from '../../../node/server/start/preferred-nats-server.js';

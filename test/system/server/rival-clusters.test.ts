@@ -39,7 +39,7 @@ function watching() {
   const rivals = new RivalClusters(context);
   return {
     rivals,
-    /** Each second the status of this controller, and what else is heard. */
+    /** Advances time. Every second, delivers this controller's own status and the statuses in `heard`. */
     pass(seconds: number, ...heard: readonly NodeStatus[]): void {
       for (let second = 0; second < seconds; second += 1) {
         now += 1_000;

@@ -1,4 +1,4 @@
-/** The status board keeps the newest life of each controller, and notices two processes under one id. */
+/** The status board keeps the newest incarnation of each controller, and detects two processes with the same id. */
 import test from 'ava';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { StatusBoard } from '../../../node/server/watch/status-board.js';
@@ -6,7 +6,7 @@ import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { clockAt, fakeContext } from '../../support/context.js';
 
-/** `generations`: of the ids that were joined again. */
+/** `generations` lists the generation of each id that was joined again. */
 function board(now = () => 0, generations: { id: string; generation: number }[] = []) {
   const configuration = { ...initialConfiguration(['a', 'x']), generations };
   const meta = { ...metaAt(5), clusterId: 'cluster-one', configuration };
@@ -15,7 +15,7 @@ function board(now = () => 0, generations: { id: string; generation: number }[] 
   return new StatusBoard(context, { senders: { mismatch: () => undefined } });
 }
 
-/** `life`: how often its directory was opened, and when the process began. */
+/** Builds a status of x. `life` identifies the process by its incarnation and start time. */
 function says(life: { readonly incarnation: number; readonly startedAt: number }, sequence: number) {
   return { ...nodeStatus('x', 'blank', null), clusterId: 'cluster-one', ...life, sequence };
 }

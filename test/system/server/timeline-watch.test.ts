@@ -50,7 +50,7 @@ function watching(
   return { watch, leftBehind, told, events, pass, alarms: () => alarms.list().map(({ code }) => code) };
 }
 
-/** A status of n2, as it says of itself. */
+/** Builds a status of n2. */
 function says(logTimeline: Timeline | null, change: Partial<NodeStatus> = {}): NodeStatus {
   const status = nodeStatus('n2', 'member', null);
   const position = logTimeline === null ? null : { timeline: logTimeline, indexType: 'raft' as const, index: 5 };

@@ -110,7 +110,7 @@ test('the changes of one command are undone as one, in an order in which no refe
     changes.map(({ counts }) => counts.reduce((sum, { count }) => sum + count, 0)),
     [1, 3],
   );
-  // One of them only, which another refers to.
+  // Undo only one of the changes, whose entity another entity still refers to.
   const { plan: one } = await plan(model, `r${model.index - 3}@1`, { only: true });
   t.deepEqual([one.steps.length, one.obstacles[0]?.error.code], [1, 'still-referenced']);
   t.regex(one.obstacles[0]?.error.message ?? '', /policy p/);

@@ -1,4 +1,4 @@
-/** The alarm for members without a common protocol version, and its end. */
+/** When the alarm for members without a common protocol version is raised and cleared. */
 import test from 'ava';
 import { VersionWatch } from '../../../node/server/watch/versions.js';
 import { nodeStatus } from '../../core/workflows/world.js';

@@ -1,4 +1,6 @@
-/** `quorate check nats`: on real servers that are in order, and on such that are not; and what its facts mean. */
+/**
+ * `quorate check nats`: how it evaluates its facts, and its results on real servers with good and bad configurations.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

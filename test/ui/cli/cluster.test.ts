@@ -253,7 +253,7 @@ test.serial('refusals of the controllers are shown as they say them', async (t) 
 test.serial(
   'what answers in a table answers with --json too, in the documented shape and with nothing beside it',
   async (t) => {
-    // `run` holds each against docs/json.md.
+    // `run` validates each output against docs/json.md.
     for (const words of [
       ['members', 'remove', 'n2', '--dry-run'],
       ['operations', 'list'],
@@ -370,7 +370,7 @@ test.serial('snapshot: written by a controller, verified here; damage is found',
 test.serial('completion asks the running cluster, and says nothing where it is not there', async (t) => {
   await takeSnapshot();
   const { id } = await cluster.run({ workflow: 'transfer' });
-  // Bounded as it is, a slow machine may have to be asked twice.
+  // Completion has a time limit, so a slow machine may need a second attempt.
   const offers = (words: readonly string[], isThere: (names: readonly string[]) => boolean) =>
     eventually(
       async () => {

@@ -1,6 +1,6 @@
 /**
- * Completion in real shells, by keys in a terminal. bash is everywhere; zsh and fish are tried where they are on the PATH, or named
- * by `QUORATE_TEST_ZSH` and `QUORATE_TEST_FISH`.
+ * Tests completion by typing into real shells. bash is always tested. zsh and fish are tested if they are on the PATH,
+ * or if `QUORATE_TEST_ZSH` and `QUORATE_TEST_FISH` name them.
  */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -15,7 +15,7 @@ import { eventually } from '../../support/wait.js';
 interface Shell {
   readonly name: 'bash' | 'zsh' | 'fish';
   readonly args: readonly string[];
-  /** The first line to type, which installs `script` (the output of `quorate completion`) as the help describes. */
+  /** The lines to type first, which install `script` (the output of `quorate completion`) as the help describes. */
   readonly prepare: (script: string, programs: string) => readonly string[];
 }
 
@@ -55,7 +55,7 @@ function programOf({ name }: Shell): string | undefined {
     .find((file) => existsSync(file));
 }
 
-/** A command of its name, as an installed one would be. */
+/** Creates a `quorate` executable, as an installation would, and returns its folder. */
 function installed(): string {
   const folder = path.join(temporaryDirectory('installed'), 'bin');
   mkdirSync(folder);
@@ -104,7 +104,7 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
     ['quorate members transfer n', /quorate members transfer n1/],
   ] as const) {
     await terminal.type(typed);
-    // The cluster has a bounded time to answer: on a slow machine the key may be needed twice.
+    // Completion waits only briefly for the cluster, so a slow machine may need a second Tab.
     await t.notThrowsAsync(
       eventually(
         async () => {
@@ -118,7 +118,7 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
     await terminal.sendKeys('C-l');
     await terminal.waitForText(/^ready>\s*$/m, patienceMs);
   }
-  // Several: they are listed.
+  // If there are several candidates, the shell lists them.
   await terminal.type('quorate completion ');
   await terminal.sendKeys('Tab');
   await terminal.sendKeys('Tab');

@@ -1,4 +1,4 @@
-/** Where a setting comes from, and what is said of one that is wrong. */
+/** Where a setting comes from, and the error message for an invalid one. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

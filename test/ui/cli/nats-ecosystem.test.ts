@@ -1,4 +1,7 @@
-/** Quorate among the NATS tools and servers that a site already has: their variables and contexts, TLS first, WebSockets, 2.9. */
+/**
+ * Quorate works with a site's existing NATS tools and servers: their variables and contexts, TLS first, WebSockets, and
+ * NATS 2.9.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

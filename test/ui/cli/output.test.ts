@@ -1,4 +1,4 @@
-/** Tables, suggestions, confirmations of words: the pure parts of what is printed. */
+/** The pure parts of the output: tables, suggestions and typed confirmations. */
 import test from 'ava';
 import { parseSets, parseTags } from '../../../console/cli/commands/model/model-input.js';
 import { editDistance, nearest } from '../../../console/cli/output/suggest.js';

@@ -1,4 +1,4 @@
-/** The program as a shell sees it: exit codes, stdout, stderr; with no cluster behind it. */
+/** The program's exit codes, stdout and stderr, as a shell sees them. No cluster is running. */
 import { writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';

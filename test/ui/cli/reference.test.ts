@@ -16,7 +16,7 @@ test('every command that prints JSON has a schema for it, and no other has', (t)
   t.deepEqual(Object.keys(jsonOutputs).toSorted(byCodeUnit), printing.toSorted(byCodeUnit));
 });
 
-/** A new workflow does not compile without its command. */
+/** The command of each workflow. The type makes the build fail until a new workflow is added here. */
 const commandOf: Readonly<Record<WorkflowName, string>> = {
   join: 'members join',
   remove: 'members remove',
@@ -39,7 +39,7 @@ test('every workflow can be tried, scripted and left alone; what cannot be taken
     if (command === undefined) throw new Error(`there is no command ${words}`);
     const flags = Object.values(command.settings).map(({ flag }) => flag);
     for (const flag of ['dry-run', 'yes']) t.true(flags.includes(flag), `${words} --${flag}`);
-    // A command that holds the keys does one of the steps itself.
+    // An `auth` command cannot detach, because it holds the keys and runs one of the steps itself.
     t.is(flags.includes('detach'), command.path[0] !== 'auth', `${words} --detach`);
     if (isDangerous(workflow as WorkflowName)) t.true(flags.includes('i-understand'), `${words} --i-understand`);
   }

@@ -19,7 +19,7 @@ const environment = () => ({
   XDG_CONFIG_HOME: temporaryDirectory('xdg'),
 });
 
-/** The exit code is that of the first command of a pipeline. */
+/** Runs a line in bash with `pipefail`, so that a failure of the first command in a pipeline sets the exit code. */
 function inShell(line: string) {
   const script = `set -o pipefail; quorate() { "${process.execPath}" "${quorateMain}" "$@"; }; ${line}`;
   return runProcess('bash', ['-c', script], { env: environment() });
@@ -61,7 +61,7 @@ test.serial('a command that prints until it is stopped ends with its reader', as
       list,
     );
   }
-  // A command notices the end of its reader only when it has something to print.
+  // A command notices that its reader has exited only when it has something to print.
   await cluster.api.request('model.create', { kind: 'service', name: 'printed' });
   t.like(await inShell('quorate events --since 0 | true'), { code: 0, stderr: '' });
 });

@@ -93,7 +93,8 @@ withTerminal('what is shown fits a narrow terminal, and is coloured on it', asyn
     t.is(await terminal.waitForExit(), 0);
     const screen = await terminal.capture();
     t.regex(screen, expected);
-    // Where a line is too long, the terminal breaks it within a word, and the rest stands at the very left.
+    // Every line must begin as expected. The terminal would wrap a line that is too long, and its rest would begin at
+    // the left edge.
     for (const line of screen.split('\n')) t.regex(line, /^( {2}|[A-Z●▲✖]|n\d|$)/u);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are control characters
     t.regex(await terminal.captureWithEscapes(), /\u001b\[32m/);

@@ -79,7 +79,7 @@ test('long work is awaited beyond the timeout while its controller answers', asy
     callback: (_error, message) => {
       message.respond(answer({}));
       looks += 1;
-      // Four looks take one timeout.
+      // The client polls the status four times per timeout, so this answers after three timeouts.
       if (looks === 12) finish();
     },
   });

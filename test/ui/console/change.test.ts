@@ -1,4 +1,4 @@
-/** A change of one entity: nothing is written that was not confirmed, and nothing that was written is lost on the way. */
+/** Editing one entity: nothing is saved without confirmation, and no edit is lost on the way. */
 import test from 'ava';
 import { changeOf } from '../../../console/state/actions/change.js';
 import type { Effect, Message, Request } from '../../../console/state/messages.js';
@@ -12,7 +12,7 @@ const billing = services[0] as Entity;
 const yaml = (change: string): string =>
   `kind: service\nid: billing\nname: billing\ntags: { team: money, tier: "1" }\nspec:\n  roleAttributes: [internal]\n  ${change}\n`;
 
-/** The dialog after the editor left `text`. */
+/** The state after the editor has saved `text`. */
 function afterEditor(text: string, state: State = withModel(healthyState())): State {
   const editing = stateAfter(state, ...keys('e'));
   return stateAfter(editing, edited(editing, text));

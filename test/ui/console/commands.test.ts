@@ -7,7 +7,7 @@ import { size } from './fixtures.js';
 import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
-/** By the first word of what is typed into the palette. */
+/** The equivalent on the command line, by the first word of the palette command. */
 const sameOnCommandLine: Readonly<Record<string, string>> = {
   join: 'members join',
   remove: 'members remove',

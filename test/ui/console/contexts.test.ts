@@ -1,4 +1,4 @@
-/** The other clusters: how they are, and leaving for one. */
+/** The list of other clusters: their health, and switching to one of them. */
 import test from 'ava';
 import { selectedRow } from '../../../console/state/lists/rows.js';
 import { reduceAll } from '../../../console/state/reduce.js';

@@ -1,4 +1,4 @@
-/** A client of no cluster at all: it says and answers what it is told to. For tests of the shell, and to look at screens. */
+/** A fake API client whose messages and answers the caller supplies. Used to test the shell, and to preview screens. */
 
 import type { ApiClient, NodeStatus, Operation, QuorateEvent } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
@@ -15,7 +15,7 @@ export interface FakeCluster {
 
 export type Answerer = (verb: string, params: unknown, requestId: string | undefined) => unknown;
 
-/** `answer` gives a value, a promise of one, or throws a QuorateError. */
+/** `answer` handles each request. It returns a value or a promise, or throws a QuorateError. */
 export function fakeCluster(answer: Answerer, collected: () => readonly NodeStatus[] = () => []): FakeCluster {
   const handlers = {
     status: new Set<(value: NodeStatus) => void>(),

@@ -1,4 +1,4 @@
-/** A cluster as a console would hear it, in the situations that matter. Times are fixed: 2026-11-21 10:32:11 UTC. */
+/** The messages that a console receives in the important situations. The time is fixed at 2026-11-21 10:32:11 UTC. */
 
 import type { Answer, Message, RequestVerb } from '../../../console/state/messages.js';
 import { reduceAll } from '../../../console/state/reduce.js';
@@ -25,7 +25,7 @@ import {
 import { type RouterView, routerViewSchema } from '../../../messaging/schemas/router.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 
-// Screens show local time: everywhere the same, so that golden frames are.
+// Screens show local time, so the time zone is fixed to make the golden frames the same everywhere.
 process.env.TZ = 'UTC';
 
 export const startAt = Date.UTC(2026, 10, 21, 10, 32, 11);
@@ -427,7 +427,7 @@ export function healthyState(
     const now = startAt - second * 1_000;
     commit += Math.round(20 + 15 * Math.sin(second / 5)) * (second > 50 && second < 54 ? 0 : 1);
     const messages: Message[] = [tick(now)];
-    // For three seconds nothing was heard: the sparkline has a gap there.
+    // No status arrives for a few seconds, so the sparkline has a gap.
     if (second < 30 || second > 33) {
       for (const status of statuses) {
         if (status.raft === null) continue;
@@ -506,7 +506,7 @@ export function degradedState(given = size): State {
 
 const sevenIds = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7'];
 
-/** Seven voters, of which the last few raise so many alarms. */
+/** Seven voters, of which the last few raise `alarms` alarms in total. */
 export function sevenState(given = size, alarms = 0): State {
   const configuration = { ...threeVoters, voters: sevenIds };
   const alarmOf = (number: number): NodeStatus['alarms'][number] => ({

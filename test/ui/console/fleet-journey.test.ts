@@ -1,4 +1,4 @@
-/** A config is edited in the console, a real router rejects it, and the operator takes it back: all in a real terminal. */
+/** In a real terminal, the operator edits a config, a real router rejects it, and the operator undoes the change. */
 import test from 'ava';
 import { type ApplyHandler, connectRouter } from '../../../messaging/index.js';
 import { findTool } from '../../support/checkout.js';

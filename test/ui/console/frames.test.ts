@@ -1,4 +1,4 @@
-/** How often is drawn: at most thirty frames in any second, whatever is heard and pressed. */
+/** The console draws at most thirty frames in any second, whatever messages and keys arrive. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { paceFrames } from '../../../console/screens/frames.js';

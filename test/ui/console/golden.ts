@@ -1,4 +1,4 @@
-/** Where the golden frames are kept, and what is in them now. */
+/** The location of the golden frames, and their contents as the current code renders them. */
 import path from 'node:path';
 import { frameOf } from './frame.js';
 import { scenes, sizes } from './scenes.js';
@@ -12,7 +12,7 @@ export interface Golden {
   readonly frame: string;
 }
 
-/** Scenes whose parts stand elsewhere in a larger terminal: of the others, a larger frame shows only more of the same. */
+/** The scenes whose layout changes in a larger terminal. The other scenes only show more of the same. */
 const laidOutAnew: ReadonlySet<string> = new Set([
   'overview-degraded',
   'seven-with-alarms',
@@ -22,7 +22,10 @@ const laidOutAnew: ReadonlySet<string> = new Set([
   'help',
 ]);
 
-/** Every scene in the usual small terminal, and where its layout changes also in larger ones; spaces at the ends of lines are not kept. */
+/**
+ * Renders every scene at the smallest size, and at the larger sizes too if its layout changes. The stored files have no
+ * trailing spaces.
+ */
 export function goldens(): readonly Golden[] {
   return Object.entries(scenes).flatMap(([scene, make]) =>
     sizes.slice(0, laidOutAnew.has(scene) ? undefined : 1).map((size) => ({

@@ -1,4 +1,7 @@
-/** Keys that mend, mark, save; charts over minutes; keys from the operator's own file. */
+/**
+ * Tests the keys for quick fixes, marking and saving, charts that span minutes, and key bindings from the operator's
+ * file.
+ */
 import test from 'ava';
 import { remapped } from '../../../console/keys-file.js';
 import { operationTitle } from '../../../console/presentation/workflow-names.js';
@@ -214,7 +217,7 @@ test('every workflow of the contract is offered where it makes sense', (t) => {
       ),
     ].map(({ parameters }) => parameters.workflow),
   );
-  // A learner is made a voter, and a restore needs a file: those are offered by their own screens. Keys need the folder.
+  // Promoting a learner and restoring a file are offered on their own screens. Key operations need the auth folder.
   const all = workflowParametersSchema.options.map((option) => option.shape.workflow.value);
   t.deepEqual(
     all.filter((workflow) => !offered.has(workflow)),

@@ -417,7 +417,7 @@ test('routers that are away are told of, and do not make the cluster ill', (t) =
   );
 });
 
-/** As the leader n1 says it of the others. */
+/** The status of the leader n1, with the given progress of its members. */
 const led = (progress: Readonly<Record<string, Partial<ProgressView>>>, stalledMs = 0): NodeStatus =>
   statusOf('n1', {
     raft: { stalledMs, progress: ['n1', 'n2', 'n3'].map((id) => progressOf(id, { full: false, ...progress[id] })) },

@@ -91,7 +91,7 @@ const keys = [
   '7',
 ];
 
-/** Objects, entries and characters that are reached from `state`. */
+/** Estimates the size of `state` by counting the objects, entries and characters that are reachable from it. */
 function weigh(state: State): number {
   const seen = new Set<unknown>();
   const left: unknown[] = [state];

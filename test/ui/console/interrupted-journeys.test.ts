@@ -1,14 +1,14 @@
 /**
- * One controller becomes a cluster, and an operation outlives the terminal that it was started from and the leader that ran
- * it: all by keys, in real terminals, against real controllers. The operation is an upgrade, because it waits for the
- * installation, so terminal and leader are lost in the middle of it, however fast the machine is.
+ * A standalone controller becomes a cluster, and an operation survives the loss of its terminal and of its leader. The
+ * test presses keys in real terminals, against real controllers. The operation is an upgrade, because an upgrade waits
+ * for the installation and so is still running at both losses, however fast the machine is.
  */
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { type Launch, startCluster } from '../../support/cluster.js';
 import { command, confirm, consoleOn, verified, waitMs } from './operator.js';
 
-/** This build acting as one that came before it. */
+/** This build, limited to protocol version 1 so that it acts as an older one. */
 const older: Launch = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 const newer: Launch = {};
 

@@ -1,4 +1,4 @@
-/** Whole journeys by keys, in a real terminal, against real controllers. */
+/** Complete tasks of an operator, performed with keys in a real terminal against real controllers. */
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
@@ -24,7 +24,7 @@ async function editByKeys(terminal: Terminal, cluster: TestCluster): Promise<voi
   await terminal.waitForText('service billing changed in', waitMs);
 }
 
-/** A snapshot by its word, and the model of that moment back by keys. */
+/** Creates a snapshot from the palette, and restores it with keys. */
 async function restoreByKeys(terminal: Terminal, cluster: TestCluster): Promise<void> {
   const leader = await cluster.leader();
   await terminal.sendKeys('9');
@@ -42,7 +42,10 @@ async function restoreByKeys(terminal: Terminal, cluster: TestCluster): Promise<
   await terminal.waitForText('Healthy: 4 of 4 voters', waitMs);
 }
 
-/** The file lies with the leader that ran the checks: where another leads since, it is refused, and `r` brings it there. */
+/**
+ * Confirms the restore. The file is staged on the leader that ran the checks, so the restore is refused after a change
+ * of leader. Pressing `r` then stages it on the new leader.
+ */
 async function confirmRestore(terminal: Terminal, cluster: TestCluster): Promise<void> {
   await confirm(terminal, `restore ${cluster.name}`);
   const ended = await terminal.waitForText(/Done in cluster|was refused/u, waitMs);
@@ -65,7 +68,7 @@ if (findTool('tmux') === undefined) {
     await terminal.waitForText('n4 is blank and can join the cluster', waitMs);
     await terminal.waitForText('1 of 1 online', waitMs);
 
-    // By the keys that stand beside what needs attention.
+    // Use the keys that are shown next to the item that needs attention.
     await terminal.waitForText(/n4 is blank and can join the cluster\. +m1/u, waitMs);
     await terminal.sendKeys('m');
     await terminal.waitForText('Join n4 to the cluster', waitMs);
@@ -130,7 +133,7 @@ if (findTool('tmux') === undefined) {
       t.notRegex(degraded, new RegExp(`leader ${leader}`, 'u'));
       await terminal.waitForText(`${leader} (voter) has been silent`, waitMs);
 
-      // Removing one of the two that are left would leave nothing that works: refused before anything is typed.
+      // Removing one of the two running members would lose the quorum, so it is refused before the confirmation.
       const [other = ''] = await cluster.followers();
       await command(terminal, `remove ${other}`);
       const refused = await terminal.waitForText('A check failed', waitMs);

@@ -1,4 +1,7 @@
-/** Lists fill the room that they have: an operator who sees three rows of a thousand thinks that there are three. */
+/**
+ * Lists fill the available space, because an operator who sees three rows of a thousand may think that there are only
+ * three.
+ */
 import test from 'ava';
 import { bindings, keymapOf } from '../../../console/keys.js';
 import { byText } from '../../../console/presentation/format.js';
@@ -24,7 +27,7 @@ import { frameOf } from './frame.js';
 
 const count = 70;
 const numbers = Array.from({ length: count }, (_, index) => index + 10);
-/** Header, health, an empty line, the heading, the titles. */
+/** The rows above a list: the header, the health line, an empty line, the heading and the column titles. */
 const rowsAbove = 5;
 
 function fullState(size: { readonly columns: number; readonly rows: number }): State {
@@ -48,7 +51,9 @@ function fullState(size: { readonly columns: number; readonly rows: number }): S
 
 const screens = ['2', '3', '5', '6'];
 
-/** How many rows of a list the frame shows, and how many more it says there are; a row begins with a word of its own. */
+/**
+ * Counts the rows of a list that the frame shows, and the further rows that its heading announces. `row` matches a row.
+ */
 function counted(frame: string, title: string, row: RegExp): { readonly shown: number; readonly more: number } {
   const lines = frame.split('\n');
   const from = lines.findIndex((line) => line.startsWith(title));
@@ -193,7 +198,7 @@ test('counts are written with their thousands apart wherever they stand', (t) =>
   t.regex(frames[1] ?? '', /8,766 of 10,000 online/u);
   t.regex(frames[3] ?? '', /\/7 3,439 of 10,000/u);
   t.regex(frames[4] ?? '', /None of 10,000 matches/u);
-  // A position is a name (r18190@1), and a port or a time of day is no count.
+  // Every count must have thousands separators. Positions (r18190@1), ports and times are not counts.
   for (const frame of frames) t.deepEqual(frame.match(/(?<![\d,@:.\w-])\d{4,}(?![\d@:.\w-])/gu), null);
 });
 

@@ -1,6 +1,6 @@
 /**
- * A console that is older than the controllers, as is usual during an upgrade, shows unknown things by their names and keeps
- * the rest of the screen.
+ * During an upgrade, the console is often older than the controllers. It must show unknown values by name, and still
+ * draw the rest of the screen.
  */
 import test from 'ava';
 import { titleOf } from '../../../console/presentation/operation.js';
@@ -15,7 +15,7 @@ import { eventually } from '../../support/wait.js';
 import { answerOf, doneJoin, healthyState, keys, progressOf, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 
-/** As they come over the wire. */
+/** Messages of a newer version, as they arrive on the wire. */
 const asHeard = {
   status: {
     ...statusOf('n2'),

@@ -9,7 +9,7 @@ export const waitMs = 30_000;
 /** The text on screen after a successful operation. */
 export const verified = /Done in cluster [^,]+, and verified by \d checks?/u;
 
-/** The console on a cluster, as an operator starts it. */
+/** Starts the console on a cluster, as an operator would. */
 export async function consoleOn(cluster: TestCluster, ...further: readonly string[]): Promise<Terminal> {
   const where = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   return startTerminal([process.execPath, quorateMain, 'console', ...where, ...further], {
@@ -17,7 +17,7 @@ export async function consoleOn(cluster: TestCluster, ...further: readonly strin
   });
 }
 
-/** Chooses a command by its words. */
+/** Runs a command from the palette. */
 export async function command(terminal: Terminal, words: string): Promise<void> {
   await terminal.type(':');
   await terminal.type(words);

@@ -45,7 +45,7 @@ import { scenes } from './scenes.js';
 
 type Random = () => number;
 
-/** Small and repeatable: mulberry32. */
+/** A small seeded random generator (mulberry32). */
 function randomFrom(seed: number): Random {
   let state = seed;
   return () => {
@@ -290,7 +290,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   }
   if (overlay?.kind === 'workflow') {
     const { phase } = overlay;
-    // Few seeds come to an operation that failed: the one that begins there has its checks run again.
+    // Few seeds reach a failed operation, so the seed that starts there reruns its checks.
     if (phase.step === 'planned' && overlay.aim.type === 'resume' && !reached.has('answer operation.plan-resume'))
       return keys('ctrl-r');
     if (phase.step === 'planned') return confirmed(wordsToConfirm(overlay));
@@ -299,7 +299,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   // Few seeds stay on the screen of backups until its list is answered.
   if (state.view.places.at(-1)?.screen === 'backups' && !reached.has('answer snapshot.list'))
     return [randomAnswer(random, { verb: 'snapshot.list', params: {}, node: 'n1' })];
-  // The controllers of the scenes are too old to be asked.
+  // The controllers in the scenes are too old to be sent these requests, so inject the answers.
   if (!reached.has('answer metrics.recent'))
     return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
   if (!reached.has('answer routers.rejections'))
@@ -307,7 +307,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   // Few seeds watch an operation for long enough that its record is requested.
   if (!reached.has('answer operation.get'))
     return [randomAnswer(random, { verb: 'operation.get', params: { id: runningJoin.id } })];
-  // Long names of files take long to be looked for among a hundred others of the kind.
+  // Skip commands with long file names, which are slow to search for among a hundred similar ones.
   const ids = commandsOf(state)
     .filter(({ id, changes }) => id.length < 40 && (changes || random() < 0.2))
     .map(({ id }) => id);
@@ -369,7 +369,7 @@ const sizes = [
   { columns: 237, rows: 71 },
 ];
 
-/** Each seed begins elsewhere. */
+/** The initial states. Each seed starts from a different one. */
 const beginnings = [freshState, ...Object.values(scenes)];
 const seeds = beginnings.length;
 const messagesPerSeed = 144;
@@ -382,12 +382,12 @@ const shownIn = ({ view: { places, overlay } }: State): readonly string[] => [
   ...(overlay === null ? [] : [`dialog ${overlay.kind}${'phase' in overlay ? ` ${overlay.phase.step}` : ''}`]),
 ];
 
-/** The last test needs what all seeds have reached, also when it is run alone. */
+/** The last test needs the results of all seeds, even when it is run alone. */
 const step = scenario();
 
 for (let seed = 1; seed <= seeds; seed += 1) {
   step(`seed ${seed}: after any messages there is a screen that fits`, async (t) => {
-    // Between two seeds the result is told: on a slow machine all of them take longer than AVA waits in silence.
+    // Yield so that AVA can report the previous seed. On a slow machine, all seeds together exceed AVA's idle timeout.
     await nextTurn();
     const random = randomFrom(seed);
     const begun = pick(random, sizes);
@@ -396,7 +396,7 @@ for (let seed = 1; seed <= seeds; seed += 1) {
     const take = (effects: readonly Effect[]) =>
       asked.push(...effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : [])));
     for (let count = 0; count < messagesPerSeed; count += 1) {
-      // First the scene as it stands, then on from there, then wherever it leads.
+      // Check the initial scene first, then continue with a few purposeful steps, and then mostly with random messages.
       const isPurposeful = count <= 4 || random() < 0.25;
       const messages =
         count === 0 ? [] : isPurposeful ? purposeful(random, state, asked) : [randomMessage(random, state, asked)];

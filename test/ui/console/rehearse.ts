@@ -1,6 +1,6 @@
 /**
- * The console on a cluster that is played, to look at it without controllers: `node dist/test/ui/console/rehearse.js
- * [ROUTERS] [EVENTS_PER_SECOND]`. n4 waits to be joined; joining it goes through all its steps.
+ * Runs the console on a fake cluster, to preview it without controllers: `node dist/test/ui/console/rehearse.js
+ * [ROUTERS] [EVENTS_PER_SECOND]`. n4 is waiting to be joined, and its join runs through all steps.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runConsole } from '../../../console/screens/app.js';

@@ -1,4 +1,4 @@
-/** What routers have done with a change, on the screens; and the selection of entities by their tags. */
+/** How the screens show the rollout of a change to the routers, and how entities are selected by their tags. */
 import test from 'ava';
 import { quickFixesOf } from '../../../console/state/actions/quick-fixes.js';
 import { rolloutRows } from '../../../console/state/lists/rollout-rows.js';
@@ -73,7 +73,7 @@ const entities: readonly Entity[] = [
   entityOf('router', 'b', { tags: { site: 'berlin' }, spec: {} }),
 ];
 
-/** Answers the reading that the messages begin, in pages of one entity. */
+/** Applies the messages, and answers the `model.list` request that they cause in pages of one entity. */
 function read(before: State, ...messages: readonly Message[]): State {
   const [state, effects] = reduceAll(before, messages);
   const [request] = effects.flatMap((effect) =>

@@ -40,7 +40,7 @@ import { following, rejectingState } from './fleet-fixtures.js';
 
 type Size = typeof size;
 
-/** The leader was killed two hours ago, somebody changed a service before, and the controllers remember both. */
+/** Adds past events: two hours ago, a service was changed and then the leader was killed. */
 function withHistory(state: State): State {
   const ago = 7_200_000;
   const events = [
@@ -97,7 +97,7 @@ const cancelled: Operation = {
   cancellation: { by: 'bob', origin: 'bob@bastion-2', at: startAt + 1_400 },
 };
 
-/** An operation that runs is to be cancelled: the word for it is not typed yet. */
+/** The dialog that cancels a running operation, before its confirmation is fully typed. */
 function cancelling(size: Size): State {
   return stateAfter(
     healthyState(size),
@@ -139,7 +139,7 @@ function resuming(size: Size): State {
   );
 }
 
-/** One member has a backup, one failed, one plans none. */
+/** One member has a backup, one has a failed backup, and one has no schedule. */
 function withBackups(size: Size): State {
   const plan = { directory: '/var/lib/quorate/backups', everyMs: 3_600_000, keep: 24, nextAt: startAt + 1_900_000 };
   const last = {

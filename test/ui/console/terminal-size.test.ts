@@ -1,4 +1,4 @@
-/** The terminal changes while the console runs or starts. All is real but the controllers: there are none. */
+/** The terminal changes while the console runs or starts. Uses a real terminal and NATS server, but no controllers. */
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -17,7 +17,7 @@ const sizes = [
   [80, 24],
 ] as const;
 
-/** Each row begins as the rows of a screen do, and the rule behind a heading ends where the terminal does. */
+/** Matches an intact screen: every row begins as expected, and the rule after a heading ends at the terminal's edge. */
 function wholeScreen(columns: number, rows: number): RegExp {
   const heading = `(?=[^]*\\nControllers .{${columns - 12}}\\n)`;
   const between = `(?:(?:| .*|(?:Controllers|Routers|Events) .*)\\n){${rows - 3}}`;

@@ -11,7 +11,7 @@ import { eventually } from '../../support/wait.js';
 // Where there is no tmux, AVA shows these tests as skipped.
 const withTmux = findTool('tmux') === undefined ? test.skip : test;
 
-/** Names that people give, of which terminals and libraries think differently how wide they are. */
+/** Realistic names whose width terminals and libraries disagree about. */
 const names = {
   Japanese: '東京ルーター🗼',
   'Japanese, decomposed': 'か\u3099',
@@ -123,7 +123,7 @@ for (const [what, [env, form]] of Object.entries(colors)) {
     for (const [other, [, colored]] of Object.entries(colors)) {
       if (colored !== null) t.is(colored.test(screen), colored === form, other);
     }
-    // Weight and inversion are no colours: the row that is chosen, and the badge of the cluster's health.
+    // Bold and inverse are not colours, so the selected row and the health badge still use them.
     if (form === null) t.regex(screen, /\[(?:1;)?7m/u);
   });
 }

@@ -48,7 +48,7 @@ test('the selection stands out in every theme, and a fault looks different from 
 
 type Rgb = readonly number[];
 
-/** Red, green and blue as light, each of 1, from `#rrggbb` or `ansi256(index)`. */
+/** Converts `#rrggbb` or `ansi256(index)` to linear red, green and blue, each from 0 to 1. */
 function lightOf(color: string): Rgb {
   const index = Number(/\((\d+)\)/u.exec(color)?.[1]);
   const levels = [0, 95, 135, 175, 215, 255];
@@ -63,7 +63,7 @@ function lightOf(color: string): Rgb {
 const weighed = (light: Rgb, weights: Rgb): number =>
   weights.reduce((sum, weight, index) => sum + weight * Math.min(1, Math.max(0, light[index] ?? 0)), 0);
 
-/** As WCAG 2 defines it: 4.5 is enough for text. */
+/** The contrast ratio as WCAG 2 defines it. 4.5 is enough for text. */
 function contrast(one: string, other: string): number {
   const [darker = 0, lighter = 0] = [one, other]
     .map((color) => weighed(lightOf(color), [0.2126, 0.7152, 0.0722]) + 0.05)
@@ -71,7 +71,7 @@ function contrast(one: string, other: string): number {
   return lighter / darker;
 }
 
-/** Where a colour stands in CIELAB, in which distances are about what people see. */
+/** Converts a colour to CIELAB, in which distances approximate perceived differences. */
 function seen(light: Rgb): Rgb {
   const root = (value: number): number => (value > 0.008856 ? Math.cbrt(value) : 7.787 * value + 16 / 116);
   const x = root(weighed(light, [0.4124, 0.3576, 0.1805]) / 0.95047);

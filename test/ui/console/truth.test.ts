@@ -1,4 +1,4 @@
-/** Screens show only facts that were heard, and give the age of outdated ones. */
+/** Screens show only data that the console has received, and show the age of outdated data. */
 import test from 'ava';
 import { routerBehind } from '../../../console/presentation/columns/routers.js';
 import type { Message } from '../../../console/state/messages.js';
@@ -33,7 +33,7 @@ const rowOf = (frame: string, word: string): string => frame.split('\n').find((l
 const withOperation = stateAfter(healthyState(size), { type: 'operation', operation: runningJoin });
 const entity = scenes['entity']?.(size) ?? healthyState(size);
 
-/** Each with a row that is to tell the age of what is shown. */
+/** Each screen, with the text that identifies the row on which it must show the age of its data. */
 const screens: Readonly<Record<string, readonly [state: State, row: string]>> = {
   overview: [healthyState(size), 'Routers '],
   controllers: [stateAfter(healthyState(size), ...keys('2')), 'n2 '],

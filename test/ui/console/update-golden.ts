@@ -1,4 +1,4 @@
-/** Writes the golden frames anew: `npx node dist/test/ui/console/update-golden.js`. Look at what changed before committing. */
+/** Rewrites the golden frames: `npx node dist/test/ui/console/update-golden.js`. Review the diff before committing. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { goldenDirectory, goldens, kept } from './golden.js';

@@ -1,4 +1,4 @@
-/** The demo as a new user runs it; and that nothing of it is ever left behind. */
+/** Runs the demo as a new user would, and checks that it leaves nothing behind. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -68,7 +68,7 @@ test.serial('headless: it prints its processes, its status and its events, and e
   });
   t.regex(status.health.sentence, /2 of 2 voters, leader ctrl\d/);
   await eventually(() => printed(demo, 'event').length > 0, { what: 'a change of the model' });
-  // The router opens the port of the config for real, so it rejects that of its own status page.
+  // The router really listens on the port in the config, so it rejects the port of its own status page.
   const data = 'data={listen: 4290, target: {port: 4290}}';
   const update = ['model', 'update', 'config', 'web-proxy', '--set', data, '--undo-on-reject'];
   const rejected = await callQuorate([...update, '--config', ready.configFile], { timeoutMs: startMaxMs });

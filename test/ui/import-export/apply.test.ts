@@ -62,7 +62,7 @@ test.before(async () => {
 
 test.after.always(() => router.close());
 
-/** Changes nothing if an earlier test has done it. */
+/** Applies the fleet's files. This changes nothing if an earlier test has applied them. */
 const applyFleet = () => run('apply -f fleet --applyset fleet');
 
 test.serial('a folder is written in the order of references, and a second run changes nothing', async (t) => {
@@ -261,7 +261,7 @@ test.serial('an apply that was finished or undone is not continued', async (t) =
 test.serial('the undo of two runs keeps what somebody else changed between them', async (t) => {
   write('shared.csv', 'kind,name,tags.by\nrouter,shared-1,file\nservice,shared-2,file\n');
   await interruptedAt(t, 'shared-2', 'shared.csv');
-  // One write of the apply is done by hand and one is reverted, so that as many remain as before.
+  // Make one of the apply's writes by hand and revert another, so that the number of remaining writes is unchanged.
   await run('model create service --name shared-2 --tag by=file');
   await run('model update router shared-1 --tag by=hand');
   await run(undoIn((await run('apply -f shared.csv')).stdout));

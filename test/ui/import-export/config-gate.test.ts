@@ -1,4 +1,4 @@
-/** While a controller does not know configs, they are refused, and everything else works. */
+/** While any controller does not support configs, they are refused, and everything else works. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

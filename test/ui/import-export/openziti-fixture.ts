@@ -1,6 +1,7 @@
 /**
- * A network as `ziti ops export` writes it, made up here after the form that OpenZiti documents by its exporter: an object of lists,
- * entities without ids and times, roles that name others as `@name`, default administrator and router identities left out.
+ * An invented network in the format of `ziti ops export`, modelled on OpenZiti's exporter. It is an object of lists.
+ * Entities have no ids or times, and roles refer to other entities as `@name`. The default administrator and the
+ * identities of routers are left out.
  */
 const identity = (name: string, roleAttributes: string[], given: Record<string, unknown> = {}) => ({
   authPolicy: '@Default',

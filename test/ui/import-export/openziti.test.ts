@@ -1,6 +1,6 @@
 /**
- * The import of OpenZiti's export: the entities taken, those left out with a reason, and that no policy grants more than it
- * did there.
+ * The import of an OpenZiti export: which entities are imported, which are left out and why, and that no policy grants
+ * more than it did in OpenZiti.
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
@@ -92,9 +92,9 @@ test('roles that name nobody are dropped and said; attributes keep one name wher
 });
 
 test('the routers of a policy: roles are taken over where they mean the same, else the routers of today are named, never more', (t) => {
-  // The operators have one edge-router policy of their own, and services may go everywhere.
+  // The operators have their own edge-router policy, and services may use all routers.
   t.deepEqual(taken(whole, 'operators dial control')?.spec['routerRoles'], ['#public']);
-  // Two pumps with a policy each: only one router may serve both.
+  // Each of the two pumps has its own policy, and only one router may serve both.
   t.deepEqual(taken(whole, 'pumps dial metrics')?.spec['routerRoles'], ['@edge-south']);
   t.regex(why(whole.changed, 'pumps dial metrics'), /of 2 that may serve some of them/);
   // The operators may not use the router of the pump.
@@ -166,7 +166,7 @@ test('a part of an export is refused, with the command that exports all of it', 
   t.is(error?.code, 'import-invalid');
   t.regex(error?.message ?? '', /is a part of an export: .*\(edgeRouters, services,/);
   t.regex(error?.remedy ?? '', /ziti ops export all/);
-  // Without policies, nothing depends on what is missing.
+  // A partial export without policies is accepted, because nothing depends on the missing lists.
   t.true(read({ identities }).wanted.length > 0);
 });
 

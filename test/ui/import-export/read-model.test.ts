@@ -1,4 +1,7 @@
-/** An export stands at one position, though its pages come from many: against a model that changes at every request. */
+/**
+ * An export is consistent at one position, although its pages are read at different positions. The model here changes
+ * at every request.
+ */
 import test from 'ava';
 import { readModel } from '../../../console/import-export/read-model.js';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
@@ -17,7 +20,7 @@ class Busy {
   readonly model = new Model();
   readonly hashes = new Map<number, string>();
   timeline = this.position().timeline;
-  /** Answers `model.changes` from so many entries ago, so often: a leader that was deposed and does not know it. */
+  /** The number of `model.changes` requests to answer without any changes, as a deposed leader would. */
   behindFor = 0;
   journalStart = 0;
   requests = 0;

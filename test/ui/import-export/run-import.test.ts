@@ -1,4 +1,7 @@
-/** An import goes on while the cluster works, however late one answer is, and stops when nothing is answered any more. */
+/**
+ * An import continues while the cluster answers other requests, however late one answer is. It stops when all answers
+ * stop.
+ */
 import test from 'ava';
 import { runImport } from '../../../console/import-export/run-import.js';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -18,7 +21,7 @@ function clusterThatLoses(lost: number, others: 'answered' | 'lost') {
     if (entity.id === 'a') asked.push(options.requestId);
     const isLost = entity.id === 'a' ? asked.length <= lost : others === 'lost';
     if (!isLost) return { existed: false, position };
-    // A request gives up long after others were answered.
+    // The request times out only after the other requests were answered.
     await new Promise((resolve) => setImmediate(resolve));
     throw new QuorateError('timeout');
   };

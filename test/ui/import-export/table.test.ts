@@ -1,4 +1,7 @@
-/** Tables of routers and services, as spreadsheets save them: understood, or refused with the line and what to write there. */
+/**
+ * Tables of routers and services, as spreadsheets save them. They are parsed, or refused with the line and a
+ * correction.
+ */
 import test from 'ava';
 import { makeExport, writeExport } from '../../../console/import-export/export-file.js';
 import { isSame } from '../../../console/import-export/plan.js';

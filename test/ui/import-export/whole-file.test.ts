@@ -1,4 +1,4 @@
-/** Against a real controller: a file is checked as a whole before anything is written, and its text stays text. */
+/** A file is validated as a whole before anything is written, and its text values stay text. Uses a real controller. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

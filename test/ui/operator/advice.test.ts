@@ -1,4 +1,4 @@
-/** Advice for controllers whose directory cannot be used again, followed to its end: the cluster has three voters again. */
+/** Follows the advice for controllers whose directory cannot be reused, until the cluster has three voters again. */
 import { rmSync } from 'node:fs';
 import test from 'ava';
 import { callQuorate } from '../../support/cli.js';
@@ -19,7 +19,7 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const run = (...args: readonly string[]) => callQuorate([...args, ...reach], { timeoutMs: 90_000 });
 
-  // n3 has lost its directory: it is blank, and a voter that holds nothing.
+  // n3 loses its directory, so it is still a voter but has no data.
   await cluster.stop('n3');
   rmSync(directoryOf('n3'), { recursive: true });
   await cluster.restart('n3');
@@ -33,7 +33,7 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   t.is(joined.code, 0, joined.stderr);
   t.regex(`${joined.stdout}${joined.stderr}`, /a member with the id n3 was removed earlier/);
 
-  // A copy of n2's directory: under its id it is refused, and under another one as well, until it is made blank.
+  // A copy of n2's directory is refused under the id n2 and under any other id, until it is reset.
   const copy = copyOf(directoryOf('n2'));
   const start = (id: string) => run('node', '--id', id, '--data-dir', copy);
   const twin = await start('n2');

@@ -1,4 +1,7 @@
-/** The comparison of models: where it asks members to hash, whom it believes; and the hash at exactly one moment. */
+/**
+ * The comparison of models: at which index members are asked to hash, and which of them count as agreeing. Also tests
+ * that a hash covers exactly one position.
+ */
 
 import { getPriority } from 'node:os';
 import test from 'ava';
@@ -14,10 +17,10 @@ import { eventually } from '../../support/wait.js';
 const timeline = { id: '00000000-0000-4000-8000-000000000000', epoch: 1 };
 
 interface FakeMember {
-  /** Where it stands in each round; the last holds on. */
+  /** The member's index in each round. The last value repeats. */
   readonly stands: readonly number[];
   readonly sha256?: string;
-  /** Hashes whatever is asked for ahead of it up to this many entries. */
+  /** How many entries ahead of its index the member can still hash. */
   readonly reaches?: number;
   readonly gone?: boolean;
 }
@@ -40,7 +43,7 @@ function fakeClient(members: Readonly<Record<string, FakeMember>>): {
     const position = { timeline, indexType: 'raft', index: reached ? index : stands };
     return { position, sha256: reached ? (member.sha256 ?? 'same') : null };
   };
-  // Only this verb is asked of it, and it answers as the schema says.
+  // The cast is safe, because only this verb is requested, and the answer follows its schema.
   return { client: { request: request as unknown as ApiClient['request'] }, asked };
 }
 
@@ -52,7 +55,7 @@ test('members that stand still are compared where they stand', async (t) => {
   t.deepEqual(asked, [0, 50]);
 });
 
-/** Rounds are a second apart. */
+/** A clock that advances by 250 ms at each reading, so that rounds are a second apart. */
 function seconds(): () => number {
   let now = 0;
   return () => (now += 250);
@@ -135,7 +138,9 @@ test('the minority is whoever is not in more than half', (t) => {
 
 const about = { clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1_000 };
 
-/** On a busy machine a thread may not begin in time; then it says so, and another one is made ready. */
+/**
+ * Begins a hash, with retries. On a busy machine the hashing thread may not begin in time, so another one is prepared.
+ */
 async function begun(
   storage: Storage,
   prepare: () => Promise<PreparedHash>,
@@ -159,7 +164,7 @@ test('the hash is of the moment in which it was begun, whatever is written after
   const priority = getPriority();
   const { expected, result } = await begun(storage, async () => {
     const prepared = await storage.prepareHash();
-    // Gathered, and not yet in the file.
+    // These writes are buffered, and not yet in the file.
     write(storage, 100);
     return prepared;
   });

@@ -1,4 +1,4 @@
-/** Data directories for the tests of the commands that work on them: of a real controller that was killed, and compared as bytes. */
+/** Helpers that fill, copy and compare data directories, for the tests of the commands that work on them. */
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -17,7 +17,7 @@ export function copyOf(directory: string, label = 'copy'): string {
   return copy;
 }
 
-/** Each file below the directory with a checksum of its bytes, each folder with nothing. */
+/** Maps each file below the directory to a checksum of its bytes, and each folder to `folder`. */
 export function bytesOf(directory: string, ignored: (path: string) => boolean = () => false): Record<string, string> {
   const found: Record<string, string> = {};
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()) {

@@ -14,9 +14,9 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
 
 let cluster: TestCluster;
-/** Directory of n1, a voter, which was killed: with write-ahead logs, and with a snapshot in it. */
+/** The directory of n1, a voter that was killed. It has write-ahead logs and a snapshot. */
 let killed: string;
-/** Directory of n2, which was stopped in order: without write-ahead logs. */
+/** The directory of n2, which was stopped cleanly. It has no write-ahead logs. */
 let stopped: string;
 /** Directory of n3, which was removed. */
 let removed: string;
@@ -38,12 +38,12 @@ interface Told {
   readonly code: number | null;
   readonly findings: readonly Finding[];
   readonly start: { readonly outcome: string; readonly rule: string; readonly code?: string };
-  /** Names of the checks that came out so. */
+  /** The names of the checks with this outcome. */
   named(outcome: Finding['outcome']): readonly string[];
   sentenceOf(check: string): string;
 }
 
-/** Runs it, and holds the directory against what it was, byte by byte. */
+/** Runs the doctor, and checks that it has changed no byte of the directory. */
 async function examine(directory: string, ...more: readonly string[]): Promise<Told> {
   const before = bytesOf(directory);
   const { code, stdout, stderr } = await callQuorate(['doctor', '--data-dir', directory, '--json', ...more]);
@@ -61,7 +61,7 @@ async function examine(directory: string, ...more: readonly string[]): Promise<T
   };
 }
 
-/** Changes a copy of a directory as a failing disk or a careless hand would. */
+/** Damages a copy of a directory with an SQL statement, and returns the copy. */
 function damaged(directory: string, file: 'raft.db' | 'model.db', statement: string, copy = copyOf(directory)): string {
   const database = new Database(join(copy, file));
   if (database.prepare(statement).run().changes === 0) throw new Error(`nothing was damaged by ${statement}`);
@@ -131,7 +131,7 @@ test('damaged entries that nobody knows to be committed heal: they are told from
   );
   t.is(told.start.outcome, 'start-member');
 
-  // The start does what it says.
+  // The next start does what the doctor has predicted.
   const opened = openStorage({ ...about, directory: spoilt });
   t.is(opened.raft.lastIndex(), last + 1);
   opened.close();
@@ -165,9 +165,9 @@ test('where nobody else holds the model it says how to go on with what is whole,
   };
   const confirmed = ['--yes', '--i-understand', 'n1'];
 
-  // The log is damaged: the model goes on, with what it holds; also where a start would refuse the log.
+  // With a damaged log, the model can be recovered as it is, even if a start would refuse the log.
   const own = copyOf(directory);
-  // A recovery promises nothing about a copy until a controller has opened it.
+  // Open the copy once, because a recovery guarantees nothing about a copy that no controller has opened.
   openStorage({ directory: own, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 0 }).close();
   const spoilt = damaged(directory, 'raft.db', `${spoil} = (SELECT min(idx) FROM entries)`, own);
   const [recover = '', withoutLog = ''] = await commandsOf(spoilt, 'raft.db');

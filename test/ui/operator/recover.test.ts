@@ -1,4 +1,4 @@
-/** `quorate recover`, as an operator meets it: over NATS, on a directory, and when two have recovered what was one cluster. */
+/** `quorate recover` over NATS, on a directory, and when two survivors of one cluster were recovered separately. */
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import Database from 'better-sqlite3';
@@ -39,7 +39,7 @@ const recover = async (...args: readonly string[]) => {
   };
 };
 
-/** As the record lies in the directory of a controller that does not run. */
+/** Reads the operation records from the directory of a stopped controller. */
 function recordsIn(directory: string): readonly Operation[] {
   const database = new Database(path.join(directory, 'model.db'), { readonly: true });
   try {
@@ -111,7 +111,7 @@ step('it shows what the survivor holds and what may be lost, and changes nothing
   );
   const shown = await callQuorate(['operations', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
   t.regex(shown.stdout, /Continue with n3 alone/);
-  // A recovery is not begun again, even after a failed verification.
+  // A recovery cannot be resumed, even after a failed verification.
   const again = await t.throwsAsync(cluster.api.request('operation.resume', { id: record?.id ?? '' }));
   t.like(again, { code: 'not-resumable' });
   await writeEntities(cluster, 3, 'after');
@@ -152,7 +152,7 @@ step(
     await eventually(() => events.length > 0, { what: 'the event', timeoutMs: 60_000 });
     stop();
     t.is(cluster.statuses().get('n3')?.raft?.role, 'leader');
-    // A controller that takes over half a second to answer is left out, and the output then shows one history. So retry.
+    // Retry, because the status leaves out a controller that takes over half a second, and then shows only one history.
     const stdout = await eventually(
       async () => {
         const asked = await callQuorate(['status', '--nats', cluster.natsUrl, '--cluster', 'test', '--json'], {
@@ -168,7 +168,7 @@ step(
       stdout,
     );
 
-    // The operator decides for n3: n2 is made blank, and the alarm goes.
+    // The operator chooses n3 and resets n2, which clears the alarm.
     await cluster.stop('n2');
     t.is(
       (await callQuorate(['reset', '--data-dir', n2, '--yes', '--i-understand', 'n2'], { timeoutMs: 60_000 })).code,

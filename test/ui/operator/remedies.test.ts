@@ -1,4 +1,6 @@
-/** Every command that a refusal, a check or a message names exists, with the options and arguments that it is named with. */
+/**
+ * Every command that a refusal, a check or a message suggests exists, and accepts the suggested options and arguments.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -10,11 +12,11 @@ import { startRules } from '../../../node/member/start/decide-start.js';
 import { workflows } from '../../../node/workflows/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
-/** Commands as a text names them: between backticks. */
+/** Returns the `quorate` commands that a text names between backticks. */
 const commandsIn = (text: string): readonly string[] =>
   [...text.matchAll(/`quorate ([^`]+)`/g)].map((match) => match[1] ?? '');
 
-/** Why the line could not be run as it stands, or undefined. `{directory}` and `${id}` stand for one word. */
+/** Returns why the line could not be run as written, or undefined. `{directory}` and `${id}` each count as one word. */
 function problemOf(line: string, isToBeRun = true): string | undefined {
   const words = line
     .replaceAll(/\$\{shellOption\('([\w-]+)'[^}]*\}/g, '--$1 word')
@@ -30,7 +32,7 @@ function problemOf(line: string, isToBeRun = true): string | undefined {
     const missing = args.filter((each) => each.required === true).length - rest.length;
     if (missing > 0) return `${missing} of its arguments are missing`;
     if (rest.length > args.length && !args.some((each) => each.repeatable === true)) return 'it takes fewer arguments';
-    // Where a directory is to be worked on, the remedy says which.
+    // A remedy that works on a directory must name the directory.
     if (['reset', 'doctor'].includes(command.path.join(' ')) && !('data-dir' in flags)) return 'it needs --data-dir';
     return undefined;
   } catch (error) {
@@ -44,7 +46,7 @@ const sources: ReadonlyMap<string, string> = new Map(
       .filter((name) => /\.tsx?$/.test(name))
       .map((name): [string, string] => [
         join(folder, name),
-        // Comments name commands too, for those who read them; a template's backticks are escaped in it.
+        // Strip comments, which users never see, and unescape the backticks in template strings.
         readFileSync(join(checkoutRoot, folder, name), 'utf8')
           .replaceAll(/\/\*[\s\S]*?\*\/|^\s*\/\/.*$/gm, '')
           .replaceAll('\\`', '`'),
@@ -109,7 +111,7 @@ test('so does whatever else is said anywhere', (t) => {
       for (const line of commandsIn(text)) {
         if (/COMMAND|[|]/.test(line)) continue;
         named += 1;
-        // A description speaks of other commands; a remedy is to be typed.
+        // A description only mentions commands, whereas a remedy must be complete enough to run.
         t.is(problemOf(line, field !== 'description'), undefined, `${file}: quorate ${line}`);
       }
     }

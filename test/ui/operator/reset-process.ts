@@ -1,4 +1,6 @@
-/** A process that resets a directory and ends itself with SIGKILL after the given number of steps: DIRECTORY keep|delete STEPS */
+/**
+ * Resets a directory, and kills itself with SIGKILL after STEPS steps. The arguments are DIRECTORY keep|delete STEPS.
+ */
 import { lockDirectory } from '../../../node/storage/directory/lock.js';
 import { type ResetStep, resetDirectory } from '../../../node/storage/directory/reset.js';
 

@@ -15,7 +15,7 @@ const resetProcess = join(import.meta.dirname, 'reset-process.js');
 const withTerminal = findTool('tmux') === undefined ? test.skip : test;
 
 let cluster: TestCluster;
-/** Directory of n1, a voter, which was killed: with write-ahead logs. */
+/** The directory of n1, a voter that was killed. It has write-ahead logs. */
 let killed: string;
 /** Directory of n2, which was removed and has stopped. */
 let removed: string;
@@ -26,7 +26,7 @@ test.before(async () => {
   await cluster.remove('n2');
   await cluster.waitUntil((all) => all.get('n2')?.state === 'removed', 'n2 to know that it is removed');
   await cluster.stop('n2');
-  // A killed controller's model may be a little behind its log; an orderly stop brings it there.
+  // Restart n1 first, because a clean stop brings its model up to date. After a kill, the model may lag behind the log.
   await cluster.restart('n1');
   await cluster.leader();
   await writeEntities(cluster, 2, 'later');
@@ -161,7 +161,7 @@ test('a directory that cannot say whose it is goes by its own name', async (t) =
 
 for (const keep of ['keep', 'delete'] as const) {
   test(`killed after each of its steps (${keep}), it leaves the directory as it was, or blank`, async (t) => {
-    // A start does the same whether the reset keeps a backup or not, so one of the two tests tries it.
+    // A start behaves the same with or without a backup, so only one of the two tests tries it.
     const startedAfter = new Set<boolean>(keep === 'keep' ? [] : [true, false]);
     let steps = 1;
     for (; ; steps++) {

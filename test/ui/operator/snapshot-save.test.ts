@@ -1,4 +1,4 @@
-/** `quorate snapshot save`, and what a read-only operator is told, on real controllers with both kinds of keys. */
+/** `quorate snapshot save`, and its errors for a read-only operator, on real controllers with both kinds of keys. */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -111,7 +111,7 @@ test.serial('an interrupted save leaves no file, also while the controller does 
 });
 
 test.serial('the start command after restore --from repeats --insecure', async (t) => {
-  // A snapshot without entities is not restored.
+  // Create an entity, because a snapshot without entities cannot be restored.
   await cluster.api.request('model.create', { kind: 'service', name: 'restored' });
   const path = join(temporaryDirectory('saved'), 'file');
   t.is((await save(path)).code, 0);

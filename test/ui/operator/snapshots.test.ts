@@ -1,4 +1,7 @@
-/** Snapshots of a real cluster: made by any member while writes go on, listed, verified, inspected; and those of the schedule. */
+/**
+ * Snapshots of a real cluster: creating them on any member during writes, listing, verifying, inspecting and
+ * scheduling.
+ */
 import { copyFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test from 'ava';
@@ -24,7 +27,7 @@ test.before(async () => {
   cluster.api.watchEvents((event) => events.push(event));
 });
 
-/** A machine that is busy with other tests takes its time. */
+/** Generous, because the machine may be busy with other tests. */
 const patience = { timeoutMs: 60_000 } as const;
 
 const quorate = async (...args: readonly string[]) => {
@@ -57,7 +60,7 @@ step('each member writes one while writes go on; it stands at exactly the positi
     const { code, told } = await quorate('snapshot', 'create', '--node', node, '--name', `${node}.snapshot`);
     t.is(code, 0);
     t.is(told.node, node);
-    // All changes up to the position are in it, and none after.
+    // The snapshot has all changes up to its position, and none after it.
     const { manifest } = inspectSnapshot(told.path);
     t.deepEqual(manifest.meta.position, told.position);
     const copy = join(temporaryDirectory('open'), 'model.db');
@@ -117,7 +120,7 @@ step('a damaged snapshot is reported as damaged: in the list, by verify there an
   writeFileSync(join(folder, 'no.snapshot'), 'this is none');
   const flipped = join(folder, 'flipped.snapshot');
   copyFileSync(good, flipped);
-  // One letter of one entity; SQLite itself finds nothing wrong with it.
+  // Change one letter of one entity, which SQLite itself does not detect.
   const database = new Database(flipped);
   database.exec(`UPDATE entities SET body = replace(body, '"name":"s1"', '"name":"t1"') WHERE id = 's1'`);
   database.close();
@@ -167,7 +170,8 @@ test.serial('the schedule writes on each controller, into one shared folder, and
   const status = cluster.statuses().get('n2')?.backup;
   t.like(status, { directory: shared, everyMs: 1_000, keep, failure: null });
   t.true((status?.last?.sizeBytes ?? 0) > 0);
-  // The controllers read the folder at different moments. A file that is new, or just deleted, may be seen only by another one.
+  // Retry, because the controllers read the folder at different moments. A file that was just written or deleted may be
+  // listed only by a controller that did not write it.
   const scheduled = await eventually(
     async () => {
       const { told } = await quorate('snapshot', 'list');
@@ -178,7 +182,7 @@ test.serial('the schedule writes on each controller, into one shared folder, and
   );
   for (const id of ['n1', 'n2', 'n3']) {
     const own = scheduled.filter((each: { createdBy: string }) => each.createdBy === id);
-    // One more while the new one is there and the oldest not yet deleted.
+    // There is one extra backup after a new one is written and before the oldest is deleted.
     t.true(own.length >= 1 && own.length <= keep + 1, `${id}: ${own.length}`);
     t.true(own.every((each: { name: string }) => basename(each.name).includes(`-${id}-scheduled-`)));
   }

@@ -35,7 +35,7 @@ async function verify(): Promise<Told> {
   return { code, ...JSON.parse(stdout) };
 }
 
-/** Stops a member, changes one row of its model as Quorate never would, and starts it again. */
+/** Stops a member, changes one row of its model directly in SQLite, and starts it again. */
 async function change(id: string, from: string, to: string): Promise<void> {
   if (cluster.node(id).isRunning()) await cluster.stop(id);
   const model = new Database(join(cluster.node(id).dataDirectory, 'model.db'));
@@ -94,7 +94,7 @@ test.serial('also while writes go on, at one position that they came to', async 
   t.deepEqual(load.failures, []);
   t.true(after > before, 'writes went on');
   t.is(told.groups.length, 1);
-  // On a machine that is very busy one of them may miss it each time; then it is named.
+  // On a very busy machine, one member may miss the chosen index every time, and is then listed as missing.
   t.true((told.groups[0]?.nodes.length ?? 0) + told.missing.length === 3 && (told.groups[0]?.nodes.length ?? 0) > 1);
   t.true((told.position?.index ?? 0) > before, 'it was chosen while they wrote');
   t.true(told.agree);
@@ -124,7 +124,7 @@ test.serial('one row that was changed on one member: command, alarm and event na
     [victim],
   );
 
-  // The new leader finds the difference by itself, and the old leader ends its alarm.
+  // The new leader detects the difference on its own, and the old leader clears its alarm.
   const other = (await cluster.followers()).find((id) => id !== victim) ?? '';
   await cluster.restart(other, { env: { QUORATE_COMPARE_EVERY: '2s' } });
   await cluster.settles();

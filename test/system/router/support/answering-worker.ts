@@ -1,4 +1,4 @@
-/** Answers every hello at once, in a thread of its own: also while the thread that asked stands still. */
+/** Answers every hello at once. It runs in its own thread, so it answers even while the test's thread is blocked. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { openConnection } from '../../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';

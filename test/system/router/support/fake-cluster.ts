@@ -1,6 +1,6 @@
 /**
- * Controllers for tests of the router side: the real service on a real nats-server, over a model in memory instead of Raft.
- * The leader publishes changes as a controller does; a test may let it forget to.
+ * Fake controllers for router tests. They run the real router service on a real nats-server, with a model in memory
+ * instead of Raft. The leader publishes changes as a controller does, unless a test turns that off.
  */
 import { randomUUID } from 'node:crypto';
 import { parseJson } from '../../../../messaging/api-client.js';
@@ -34,9 +34,9 @@ const subjects = subjectsOf(clusterName);
 
 export class FakeController {
   isServing = true;
-  /** As leader: whether it has applied what was committed before it led. */
+  /** As leader, whether it has applied all entries that were committed before its election. */
   isCurrent = true;
-  /** The list as this controller has it, where that is not what the others have. */
+  /** Overrides the cluster's list of controllers on this controller. */
   endpoints: EndpointList | null = null;
   service: RouterService | null = null;
 
@@ -54,12 +54,12 @@ export class FakeController {
 
 export class FakeCluster {
   readonly controllers = new Map<string, FakeController>();
-  /** Every event that was published, as any listener hears them. */
+  /** Every event that was published, as a subscriber receives them. */
   readonly events: QuorateEvent[] = [];
   leader: string | null;
-  /** The list that is broadcast and given at hello; a test may set any value. */
+  /** The list that is broadcast, and sent in reply to a hello. A test may set any value. */
   endpoints: EndpointList | null = null;
-  /** While false the leader's changes are not published: as if NATS had lost them. */
+  /** If false, the leader's changes are not published, as if NATS had lost them. */
   publishesChanges = true;
   replicasFollow = true;
   /** Position of the list of controllers. */
@@ -107,7 +107,7 @@ export class FakeCluster {
       endpoints: () => controller.endpoints ?? this.endpoints,
       publishEvent: (event) => this.#publish(connection, id, event),
       heartbeatMs: this.options.heartbeatMs ?? 200,
-      // Generous: on a busy machine nobody shall be called offline by chance.
+      // Generous, so that a busy machine does not cause a router to be marked offline.
       heartbeatsMissedMax: this.options.heartbeatsMissedMax ?? 40,
       protocol: this.options.protocol,
       log: () => {},
@@ -138,7 +138,7 @@ export class FakeCluster {
     await this.listener.flush();
   }
 
-  /** A committed change of membership. */
+  /** Simulates a committed membership change. */
   setMembers(
     ids: readonly string[],
     address: (id: string) => readonly string[] = () => [this.url],
@@ -162,7 +162,7 @@ export class FakeCluster {
     return this.changed(this.source.delete(kind, id));
   }
 
-  /** The replicas take what the source has, and the leader publishes the change. */
+  /** Lets the replicas catch up with the source, and the leader publish the change. */
   changed(change: ModelChange): ModelChange {
     this.follow();
     if (this.replicasFollow) for (const controller of this.controllers.values()) controller.service?.changed([change]);

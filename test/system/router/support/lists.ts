@@ -1,8 +1,8 @@
-/** Lists of controllers for fuzzing, and what a good one is, said in the plainest way. */
+/** Random lists of controllers for fuzzing, and a simple reference definition of a valid list. */
 import type { EndpointList } from '../../../../messaging/index.js';
 import type { Random } from '../../../support/random.js';
 
-/** A list that may be wrong in any way, often only a little. */
+/** Generates a list that may be invalid in any way, often only slightly. */
 export function anyList(random: Random): unknown {
   const addresses = () =>
     Array.from({ length: random.between(0, 2) }, () =>
@@ -31,7 +31,7 @@ export function anyList(random: Random): unknown {
   return random.chance(0.05) ? random.pick([null, [], 'x', 5, undefined]) : list;
 }
 
-/** The promise to routers: this list equals the held one, or may replace it. */
+/** Whether a router must accept `incoming`, because it equals the held list or may replace it. */
 export function isGoodAfter(held: EndpointList | null, incoming: unknown): boolean {
   const list = incoming as EndpointList | null;
   if (list === null || typeof list !== 'object' || !Array.isArray(list.controllers)) return false;

@@ -18,13 +18,13 @@ type Step =
 export interface NewHistory {
   readonly timeline: Timeline;
   readonly indexType?: IndexType;
-  /** Default: the entities there are. */
+  /** By default, the current entities. */
   readonly entities?: readonly Entity[];
-  /** True for a migration or restore, from whose end routers can continue. */
+  /** True for a migration or a restore, after which routers can continue with only the difference. */
   readonly keepsDifference?: boolean;
 }
 
-/** The true model. Every change and every new history is a step; replicas take the steps in order. */
+/** The authoritative model. Each change and each new timeline is a step, and replicas apply the steps in order. */
 export class ModelSource {
   readonly steps: Step[] = [];
   readonly #truth: Replica;
@@ -60,7 +60,7 @@ export class ModelSource {
     return this.#change('deleted', entity);
   }
 
-  /** Restore, recovery or migration: the indexes begin anew and say nothing about those before. */
+  /** Begins a new timeline, as a restore, recovery or migration does. Its indexes are unrelated to the earlier ones. */
   begin(history: NewHistory): void {
     this.#append({
       step: 'history',
@@ -178,7 +178,7 @@ function differenceBetween(
   return changes;
 }
 
-/** In one order, for comparing. */
+/** Sorts entities by kind and id, so that lists can be compared. */
 export function sorted(entities: Iterable<Entity>): readonly Entity[] {
   const keyOf = (entity: Entity): string => `${entity.kind}/${entity.id}`;
   return [...entities].sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));

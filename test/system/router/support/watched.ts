@@ -1,4 +1,4 @@
-/** Routers under test on a {@link FakeCluster}, with what they told. */
+/** Starts routers on a {@link FakeCluster}, and records the changes and alarms that they report. */
 import type { ExecutionContext } from 'ava';
 import type { Entity, RouterAlarm, RouterChange } from '../../../../messaging/index.js';
 import { connectRouter, type RouterClient, type RouterOptions } from '../../../../messaging/router/client.js';
@@ -58,7 +58,9 @@ export async function liveRouter(
 export const entitiesOf = (client: RouterClient) =>
   sorted(client.model.kinds().flatMap((kind) => client.model.list(kind)));
 
-/** Waits until the router stands where the source does; then it must hold `expected`, by default the whole model. */
+/**
+ * Waits until the router is at the source's position, and checks that it holds `expected`, by default the whole model.
+ */
 export async function inSync(
   t: ExecutionContext,
   cluster: FakeCluster,
