@@ -303,8 +303,7 @@ export class Checker {
       }
       this.committedIndex = commit;
       this.#checkHeldByQuorum(record, commit);
-      // A leader commits only entries of its own term by counting replicas (dissertation, section 3.6.2 and figure
-      // 3.7).
+      // A leader may commit by counting replicas only in its own term (dissertation, section 3.6.2, figure 3.7).
       if (this.#committed[commit]?.term !== term)
         this.violate(
           'commit by counting',
@@ -373,7 +372,10 @@ export class Checker {
     }
   }
 
-  /** Once an id is readmitted, its old directory must store no more entries, although messages for the id reach it. */
+  /**
+   * Checks that an old directory stores no committed entry from the readmission of its id on, although the messages for
+   * that id still reach it.
+   */
   #checkNotSucceeded(directory: string, entries: readonly Entry[]): void {
     const readmission = this.#succeededAt.get(directory) ?? Number.POSITIVE_INFINITY;
     const stored = entries.find(({ index, term }) => index >= readmission && this.#committed[index]?.term === term);

@@ -661,7 +661,7 @@ export class SimulatedController {
   /** The member keeps running, because it may be the only one that knows that its removal is committed. */
   #onRemoved(): void {
     this.knowsRemoved = true;
-    // A recovery removes members of the old log without an entry there.
+    // Check only on the current log, because a recovery removes members without an entry in their old log.
     if (this.log === this.#world.log)
       this.#world.soon(() => this.log.checker.believesRemoved(this.id, this.generation));
     this.#world.cover('membership: knows that it is removed');

@@ -31,7 +31,7 @@ export interface Recovery {
   /** The index at which the new log begins. All its entries come after this index. */
   readonly index: Index;
   readonly parent: Log;
-  /** The state at the recovery of each key that clients write. */
+  /** The state of each key that clients write, at the time of the recovery. */
   readonly states: ReadonlyMap<string, EntityState>;
   /**
    * The requests whose outcome the survivor knew, and with which it answers retries. The value is true if that outcome

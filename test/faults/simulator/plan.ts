@@ -221,7 +221,7 @@ export interface Plan {
   /** The number of snapshot bytes per request. */
   readonly chunkBytes: number;
   readonly requestTimeoutMs: number;
-  /** Share of turns that wait for more input. */
+  /** The share of turns that start late, so that more input arrives first. */
   readonly lateTurns: number;
   readonly clients: number;
   readonly keys: number;
@@ -233,7 +233,7 @@ export interface Plan {
    * preference.
    */
   readonly priorities: readonly number[];
-  /** When faults end. */
+  /** The time at which all faults end. */
   readonly faultsMs: number;
   readonly actions: readonly Action[];
 }

@@ -85,7 +85,9 @@ export class Recoveries {
     world.queue.schedule(action.waitMs, () => this.#goOn());
   }
 
-  /** Ends the faults. Controllers come back unless they are lost for good; without a recovery, all do. */
+  /**
+   * Called when the faults end. Lost controllers may start again, unless a finished recovery has lost them permanently.
+   */
   end(): void {
     this.#running = undefined;
     for (const each of this.#world.controllers) if (!this.#forGood.has(each)) each.isGone = false;
@@ -166,7 +168,7 @@ export class Recoveries {
     const settled = (error: unknown): void => {
       isSettled = true;
       if (running.attempt?.on === chosen) running.attempt = undefined;
-      // A power failure is no refusal: the survivor died without answering.
+      // A power failure is not a refusal, because the survivor died without answering.
       if (error === null || error instanceof PowerLoss) return;
       const { code, message } = toQuorateError(error);
       this.#world.cover(`recovery: refused, ${code}`);

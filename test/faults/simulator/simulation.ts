@@ -119,8 +119,8 @@ function unfinished(world: World, faults: Faults): string | undefined {
   for (const each of world.controllers) {
     if (each.incarnation === undefined || each.knowsRemoved || !isRemovedBy(configuration, each)) continue;
     const known = each.disk.model.meta()?.configuration;
-    // A removed member learns of its removal only by sending a message, which only a former voter does when it
-    // campaigns.
+    // A removed member is told of its removal only when it sends a message. Only a former voter does so, by
+    // campaigning.
     if (
       known?.voters.includes(each.id) &&
       known.voters.some((id) => id !== each.id && configuration.voters.includes(id))

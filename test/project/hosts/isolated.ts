@@ -1,6 +1,6 @@
 /**
- * Namespaces for the whole run: a network namespace hides it from this machine and other runs, and a mount namespace gives
- * it its own host names. An ordinary user is root inside, if the kernel allows that.
+ * Runs a whole test in its own namespaces. A network namespace hides it from this machine and from other runs, and a
+ * mount namespace gives it its own host names. An ordinary user is root inside, if the kernel allows that.
  */
 import { spawnSync } from 'node:child_process';
 

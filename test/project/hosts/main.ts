@@ -40,7 +40,10 @@ const healMs = 60_000;
 const holdMs = Number(values.hold) * 1_000;
 /** The final part of a partition, by which time all answers that were in flight at its start have arrived. */
 const endMs = Math.min(1_000, holdMs / 2);
-/** Bound on terms during a partition: one change for a leader that lost its majority, and one more while NATS reroutes. */
+/**
+ * The limit on new terms during a partition. A leader that loses its majority causes one, and rerouting in NATS may
+ * cause another.
+ */
 const termsMax = 3;
 
 interface Outcome {

@@ -58,7 +58,7 @@ async function loadLibrary({ folder }: Project, node: string): Promise<void> {
 async function runMainJob({ folder, environment, npm }: Project): Promise<void> {
   const said = await npm(['exec', '--', 'quorate', 'version'], folder);
   if (!said.startsWith('quorate ')) throw new Error(`npx quorate version says ${said}`);
-  // Run the file that npx would start directly, because npx would intercept the test's signals.
+  // Run the file directly instead of through npx, which would intercept the test's signals.
   const command = path.join(folder, 'node_modules', '.bin', 'quorate');
   await firstSteps({ prefix: folder, ...commandsOf(environment, [command], folder) });
 }

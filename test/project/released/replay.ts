@@ -98,7 +98,10 @@ export function processOf(main: string): Run {
   return (args, options) => runProcess(process.execPath, [main, ...args], options);
 }
 
-/** Runs the steps that `release` knows. `main`: the program that runs the controller. `run`: runs a command of the same build. */
+/**
+ * Runs the steps that `release` supports. `main` is the program for the controller, and `run` runs a command of the
+ * same build.
+ */
 export async function replay(release: string, main: string, run: Run): Promise<readonly Answer[]> {
   const cluster = await startCluster({ name: 'default', controllers: 1, launch: { main } });
   const cwd = temporaryDirectory('replay');

@@ -131,8 +131,7 @@ async function leaderIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
   );
   assert.equal(held.entity.id, first?.id, 'it serves what it holds');
   assert.ok(cluster.node(leader).isRunning());
-  // Run long enough for retries, for compaction on the other members, and for the full member to start a wrong
-  // election.
+  // Run long enough to cover retries and compaction on the other members. The full member must start no election.
   const term = Math.max(...[...cluster.statuses().values()].map(({ raft }) => raft?.term ?? 0));
   await load.progress(120);
   assert.equal(

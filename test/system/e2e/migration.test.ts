@@ -102,8 +102,7 @@ step(
     const first = (await cluster.api.request('status.get', {}, { node: 'n1' })).position;
     t.is(first?.indexType, 'raft');
     t.is(first?.timeline.epoch, 2);
-    // Answers to parallel writers are reordered by a few indexes at most. When the indexes restart, they drop by over
-    // 100.
+    // Parallel writers reorder answers by a few indexes. When the indexes restart, they drop by more than 100.
     const indexes = load.acknowledged.map(({ index }) => index);
     const anew = indexes.findIndex((index, place) => place > 0 && index < (indexes[place - 1] ?? 0) - 50);
     t.true(anew > 0, 'raft indexes are smaller than the legacy ones before them');

@@ -23,7 +23,7 @@ const change: EntityChangeEvent = {
   previousIndex: 0,
 };
 
-/** An unknown namespace, an unknown type, unknown fields, and text that is not JSON. */
+/** Events with an unknown namespace, an unknown event type, and an unknown index type. */
 const unknown: readonly (readonly [string, unknown])[] = [
   ['circuit.created', { ...common, namespace: 'circuit', eventType: 'created', path: ['r1'] }],
   ['entityChange.services', { ...change, eventType: 'archived' }],

@@ -1,4 +1,4 @@
-/** Which NATS server a connection that wants its servers in order tries next, in virtual time. */
+/** Which NATS server a connection tries next if its servers are to be used in order. Runs in virtual time. */
 import test from 'ava';
 import type { Server } from 'nats';
 import { addressOf, inOrder, ownFirst } from '../../../messaging/nats/server-order.js';

@@ -48,7 +48,7 @@ const answerSchema = z.object({ status: z.string(), error: z.string().optional()
 export async function startPrometheus(targets: readonly string[]): Promise<Prometheus> {
   const directory = temporaryDirectory('prometheus');
   const configuration = path.join(directory, 'prometheus.yml');
-  // JSON is YAML.
+  // The configuration is written as JSON, which is valid YAML.
   const job = { job_name: 'quorate', static_configs: [{ targets }] };
   writeFileSync(
     configuration,

@@ -109,8 +109,7 @@ test('time in which a member was slow to listen counts little: routers that spea
   slow.presence.listened(0);
   for (const id of ['r1', 'r2']) slow.presence.hello(hello(id), null, 0);
   slow.publish(0);
-  // The member runs only every 1.9 s, and checks presence before it reads heartbeats. So r1 seems silent for up to 3.8
-  // s.
+  // The member runs only every 1.9 s, and checks presence before it reads heartbeats. r1 seems silent for 3.8 s.
   let nowMs = 0;
   const seen: string[] = [];
   while (nowMs < 30_000) {

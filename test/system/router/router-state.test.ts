@@ -1,6 +1,6 @@
 /**
- * The state machine of a router's exchange with its controllers: hello, waits, heartbeats and alerts. It is pure, and
- * the tests pass in the time.
+ * The state machine of a router's exchange with its controllers: hello, waits, heartbeats and alerts. It is pure, so
+ * the tests supply the time.
  */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';

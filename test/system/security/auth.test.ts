@@ -169,7 +169,7 @@ test.serial('an operator who is added may look, and one who only looks may not c
   const written = await run('model', 'create', 'service', '--name', 'web', ...as);
   t.is(written.code, 1);
   t.regex(written.stderr, /nats-refused/);
-  // Her key cannot be used under another operator's name.
+  // Carol's key cannot be used under another operator's name.
   t.is((await run('members', '--as', 'alice', ...common, ...seed('operator', 'carol'), '--timeout', '2s')).code, 1);
 
   const connection = await secured.connect({ role: 'operator', name: 'carol' });
@@ -194,7 +194,7 @@ test.serial('the key names the author of a change, whatever the message claims',
     if (event.namespace === 'entityChange') heard.push(event);
   });
   const alice = await secured.connect({ role: 'operator', name: 'alice' });
-  // The body claims another name, but the author is taken from the subject, which her key restricts to her own name.
+  // The body claims another name, but the author is taken from the subject, which Alice's key restricts to her name.
   const claims = { by: 'bob', from: 'bob', author: 'bob' };
   const body = {
     v: 1,

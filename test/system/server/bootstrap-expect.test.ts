@@ -1,5 +1,5 @@
 /**
- * Controllers that are started with the same command found exactly one cluster. In many small simulations, messages are
+ * Controllers that are started with the same command form exactly one cluster. In many small simulations, messages are
  * lost, links are cut, and processes restart with their disks. A cluster counts as serving if a majority of one plan's
  * controllers reach each other.
  */

@@ -1,4 +1,4 @@
-/** The leader calls a blank member back, and blames its version only on evidence. */
+/** The leader calls back a member that has become blank, and blames that member's version only with evidence. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';

@@ -143,7 +143,7 @@ test('a new leader that does not know yet what is committed tells routers of no 
   await propose(old, describe('a', 'nats://a:4222'));
   await eventually(() => listOf(a)?.controllers.length === 1, { what: 'a to have applied it' });
 
-  // The next entry is committed and is in a's log, but a does not learn that it is committed.
+  // The next entry is committed and reaches the log of member `a`, but `a` does not learn of the commit.
   heldAt = a.member.core.commit;
   const committed = await propose(old, describe('b', 'nats://b:4222'));
   t.true(committed.ok);

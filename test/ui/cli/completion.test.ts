@@ -125,7 +125,7 @@ async function completes(t: ExecutionContext, shell: Shell, program: string): Pr
   const listed = await terminal.waitForText(/bash\s+[\s\S]*fish\s+[\s\S]*zsh/, patienceMs);
   t.regex(listed, /fish/);
   await terminal.sendKeys('C-u');
-  // Any writer of the model chooses names, so completion must never run a name in the operator's shell.
+  // Anyone who can write to the model chooses names, so completion must never execute a name in the operator's shell.
   await terminal.type('quorate model get service b');
   await terminal.sendKeys('Tab');
   await terminal.sendKeys('Tab');

@@ -9,7 +9,7 @@ export function frameOf(state: State): string {
   return stripVTControlCharacters(renderToString(<Screens state={state} />, { columns: state.size.columns }));
 }
 
-/** Faults in the form of a frame: lines too wide, too many or too few of them. */
+/** Returns the layout errors of a frame: lines that are too wide, or too many or too few lines. */
 export function formFaults(
   frame: string,
   size: { readonly columns: number; readonly rows: number },

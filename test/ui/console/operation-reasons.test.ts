@@ -1,4 +1,4 @@
-/** Health names running and failed operations, and gives no advice that would disturb them. */
+/** The health report names running and failed operations, and gives no advice that would interfere with them. */
 import test from 'ava';
 import { withOperation } from '../../../console/presentation/operation-reasons.js';
 import type { Reason } from '../../../messaging/health/reasons.js';

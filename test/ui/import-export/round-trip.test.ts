@@ -1,4 +1,7 @@
-/** Export and import between real clusters: the same entities, the same hash; interrupted, refused, run again. */
+/**
+ * Export and import between real clusters preserve the entities and their hash. Also covers imports that are
+ * interrupted, refused or repeated.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';

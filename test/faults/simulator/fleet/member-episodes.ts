@@ -14,7 +14,7 @@ export const emptiedMember: Episode = async (fleet) => {
   await fleet.wait(0, 3);
 };
 
-/** Writes to the two members that are left when `absent` is killed, and then kills those too. */
+/** Kills `absent`, writes to the two remaining members, and then kills those too. */
 async function writeWithout(fleet: Fleet, absent: Machine): Promise<void> {
   await absent.kill();
   await fleet.wait(1, 2);
