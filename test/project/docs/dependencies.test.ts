@@ -35,9 +35,9 @@ function namedIn(section: string): readonly string[] {
 const sorted = (all: readonly string[]): readonly string[] => [...all].sort((a, b) => (a < b ? -1 : 1));
 
 test('each dependency stands in docs/dependencies.md with what it is for, and nothing else does', (t) => {
-  t.deepEqual(sorted(namedIn('What runs')), sorted([...running]));
+  t.deepEqual(sorted(namedIn('Runtime dependencies')), sorted([...running]));
   t.deepEqual(
-    sorted(namedIn('What a checkout needs')),
+    sorted(namedIn('Development dependencies')),
     sorted(Object.keys(devDependencies).filter((name) => !running.has(name))),
   );
 });

@@ -44,7 +44,7 @@ test('each example of the protocol is there, and is what its schema accepts', (t
 
 test('a comment describes its own field, and not a nested one of the same name', (t) => {
   const rows = parts['outputs']?.().split('\n') ?? [];
-  t.true(rows.includes('| `node` | string | The survivor that continues the cluster. |'));
+  t.true(rows.includes('| `node` | string | The surviving controller on which the cluster is recovered. |'));
   t.true(rows.includes('| `survivors[].node` | string |'));
 });
 
