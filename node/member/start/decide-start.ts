@@ -114,6 +114,10 @@ const resetAndBegin =
 const otherSource =
   'Recover on another surviving controller. If there is none, create a new cluster from the newest snapshot: `quorate restore --from FILE --id ID --data-dir DIR`.';
 
+/** `quorate recover` reads the owner from other options than `quorate node` does. */
+const recoverAsOwner =
+  'Recover it as its recorded owner: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`, or give another directory with --data-dir.';
+
 /**
  * The rules, in order of precedence. `fillIn` replaces `{directory}`, `{node}`, `{cluster}`, `{details}`, `{asked}` and
  * `{file}` in their texts.
@@ -152,6 +156,24 @@ export const startRules: readonly StartRule[] = [
     name: 'damaged',
     when: { damage: ['found'] },
     outcome: { code: 'damaged', found: 'The data directory {directory} is damaged: {details}', remedy: resetAndJoin },
+  },
+  {
+    name: 'of another cluster, to recover',
+    when: { owner: ['other-cluster'], asked: ['recover'] },
+    outcome: {
+      code: 'wrong-cluster',
+      found: 'The data directory {directory} belongs to another cluster: {details}.',
+      remedy: recoverAsOwner,
+    },
+  },
+  {
+    name: 'of another controller, to recover',
+    when: { owner: ['other-node'], asked: ['recover'] },
+    outcome: {
+      code: 'wrong-node',
+      found: 'The data directory {directory} belongs to another controller: {details}.',
+      remedy: recoverAsOwner,
+    },
   },
   {
     name: 'of another cluster',

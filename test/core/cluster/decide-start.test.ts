@@ -15,6 +15,7 @@ import {
   type StartWish,
   startRules,
 } from '../../../node/member/start/decide-start.js';
+import { examineForRecovery } from '../../../node/member/start/recover-directory.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -173,6 +174,21 @@ test('a member of another cluster or another id is refused', async (t) => {
   t.like(decide(directory, { clusterName: 'other' }), {
     remedy: 'Start it with `--cluster c`, or give another directory with --data-dir.',
   });
+});
+
+test('a recovery with a missing or wrong owner is told the options of `quorate recover`', async (t) => {
+  const directory = await member();
+  const recover = (cluster?: string, node?: string) => () =>
+    examineForRecovery(inspectDirectory(directory), { cluster, node, fromRemoved: false });
+  const remedy = `Recover it as its recorded owner: \`quorate recover --data-dir ${directory} --id n1 --owner-cluster c\`, or give another directory with --data-dir.`;
+  t.like(t.throws(recover('other')), { code: 'wrong-cluster', remedy });
+  t.like(t.throws(recover('c', 'n9')), { code: 'wrong-node', remedy });
+  rmSync(join(directory, 'raft.db'));
+  t.like(t.throws(recover(undefined, 'n1')), {
+    code: 'invalid-config',
+    remedy: 'Give the id of the controller with --id, and the name of its cluster with --owner-cluster.',
+  });
+  t.like(recover('c', 'n1')(), { cluster: 'c', node: 'n1' });
 });
 
 test('a directory in use is refused', async (t) => {
