@@ -222,7 +222,8 @@ export interface Staging {
   writeChunk(offset: number, bytes: Uint8Array): boolean;
   /**
    * Syncs the file and verifies its size, checksum, structure, manifest and contents. Throws `snapshot-invalid` if the
-   * file is incomplete or damaged. A damaged file is deleted.
+   * file is incomplete or damaged. A file that is damaged or too new is deleted. If the verification cannot run, the file is
+   * kept.
    */
   finish(): Promise<StagedSnapshot>;
   /** Deletes the received bytes. */

@@ -25,7 +25,7 @@ import { shellOperands, shellOption, shellWord } from '../../../messaging/text/s
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
-import { inspectSnapshot } from '../snapshots/inspect.js';
+import { inspectSnapshot, isVerdictOnFile } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
 import { sizeOf, trialWrite } from './files.js';
 import { type DirectoryFacts, fitOf, inspectDirectory } from './inspect.js';
@@ -295,6 +295,7 @@ function examineSnapshots(directory: string): readonly Finding[] {
         inspectSnapshot(path);
         whole += 1;
       } catch (error) {
+        if (!isVerdictOnFile(error)) throw error;
         const sentence = error instanceof Error ? error.message : String(error);
         const isNewer = error instanceof QuorateError && error.code === 'newer-schema';
         if (isNewer) findings.push(warn('snapshots', sentence, 'Verify it with that version.'));

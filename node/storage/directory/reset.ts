@@ -111,12 +111,13 @@ function membershipOf({ raft, model }: DirectoryFacts): Membership {
   return raft.hardState.term > 0 ? 'contacted' : 'blank';
 }
 
-/** Returns the reset that is committed but not finished, if any. Throws `damaged` if `reset.json` cannot be read. */
+/** Returns the reset that is committed but not finished, if any. Throws `damaged` if `reset.json` is not valid. */
 export function pendingReset(directory: string): ResetNote | undefined {
   const path = join(directory, resetNoteName);
   if (!existsSync(path)) return undefined;
+  const text = readFileSync(path, 'utf8');
   try {
-    return noteSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return noteSchema.parse(JSON.parse(text));
   } catch (error) {
     throw new QuorateError('damaged', `${path} does not say what a reset was about to do.`, {
       remedy: `Keep a copy of ${directory}, delete ${path}, and make the directory blank with \`quorate reset --data-dir ${shellWord(directory)}\`.`,

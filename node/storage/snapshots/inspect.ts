@@ -13,7 +13,14 @@ import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/position.js';
 import type { ModelMeta } from '../../model/store.js';
-import { applicationIdOf, type Connection, openReadOnly, schemaVersionOf, tableNames } from '../database.js';
+import {
+  applicationIdOf,
+  type Connection,
+  openReadOnly,
+  schemaVersionOf,
+  tableNames,
+  toStorageError,
+} from '../database.js';
 import { sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { modelSchema } from '../schema.js';
@@ -111,12 +118,17 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
       database.close();
     }
   } catch (error) {
-    if (error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema'))
-      throw error;
+    if (isVerdictOnFile(error)) throw error;
     // These errors are caused by the host, so they must not be reported as damage to the file.
-    if (['too-many-files', 'out-of-memory'].includes(toQuorateError(error).code)) throw error;
+    const failure = toQuorateError(toStorageError(error, path));
+    if (['too-many-files', 'out-of-memory'].includes(failure.code)) throw failure;
     throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }
+}
+
+/** Whether an inspection failed because of the file itself, and not because the inspection could not run. */
+export function isVerdictOnFile(error: unknown): boolean {
+  return error instanceof QuorateError && (error.code === 'snapshot-invalid' || error.code === 'newer-schema');
 }
 
 function verify(database: Connection, name: string): SnapshotManifest {

@@ -18,6 +18,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { emptyFolder, isNoRoom, sizeOf, syncFile, syncFolder } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
+import { isVerdictOnFile } from './inspect.js';
 
 export const incomingName = 'incoming.db';
 /** Free space that must remain for the log after a snapshot has been received. */
@@ -126,7 +127,8 @@ class FileStaging implements Staging {
         snapshot: { index: position.index, term, configuration },
       };
     } catch (error) {
-      this.discard();
+      // Other errors say nothing about the file. It is kept, so that the next attempt only has to verify it.
+      if (isVerdictOnFile(error)) this.discard();
       throw error;
     }
   }

@@ -1,11 +1,15 @@
 /** Tests that a snapshot file can be inspected without a cluster, and that each kind of damage is detected. */
 import { createHash } from 'node:crypto';
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
 import Database from 'better-sqlite3';
+import { type ErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { examineDirectory } from '../../../node/storage/directory/doctor.js';
+import { pendingReset, resetNoteName } from '../../../node/storage/directory/reset.js';
 import { openStorage, type SnapshotFile } from '../../../node/storage/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
+import { openStaging } from '../../../node/storage/snapshots/staging.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { begin, write } from './storage-contract.js';
 
@@ -85,6 +89,48 @@ test('a whole snapshot that is not the one that was announced is not taken', asy
   t.true(staging.writeChunk(0, bytes));
   await t.throwsAsync(staging.finish(), { code: 'snapshot-invalid' });
   follower.close();
+});
+
+test('a received file is deleted if the inspection rejects it, and kept if the inspection cannot run', async (t) => {
+  const file = await snapshot();
+  const meta = { sizeBytes: file.sizeBytes, sha256: file.sha256 };
+  const afterFailure = async (code: ErrorCode) => {
+    const folder = temporaryDirectory('staging');
+    const staging = openStaging(folder, meta, () => Promise.reject(new QuorateError(code)));
+    staging.writeChunk(0, readFileSync(file.path));
+    await t.throwsAsync(staging.finish(), { code });
+    return openStaging(folder, meta, async (path) => inspectSnapshot(path));
+  };
+  for (const code of ['snapshot-invalid', 'newer-schema'] as const) t.is((await afterFailure(code)).receivedBytes, 0);
+  for (const code of ['overloaded', 'too-many-files', 'out-of-memory', 'internal'] as const) {
+    const resumed = await afterFailure(code);
+    t.is(resumed.receivedBytes, file.sizeBytes, code);
+    t.deepEqual((await resumed.finish()).manifest, file.manifest);
+  }
+});
+
+test('a lack of memory is not reported as damage to a snapshot, by the inspection or by the doctor', async (t) => {
+  const directory = temporaryDirectory('member');
+  const storage = openStorage({ ...about, directory });
+  await begin(storage);
+  const { path } = await storage.createSnapshot();
+  storage.close();
+  const { pragma } = Database.prototype;
+  t.teardown(() => Object.assign(Database.prototype, { pragma }));
+  Database.prototype.pragma = function (this: Database.Database, ...given: Parameters<typeof pragma>) {
+    if (this.name === path) throw new Database.SqliteError('out of memory', 'SQLITE_NOMEM');
+    return pragma.apply(this, given);
+  };
+  t.throws(() => inspectSnapshot(path), { code: 'out-of-memory' });
+  t.throws(() => examineDirectory(directory), { code: 'out-of-memory' });
+});
+
+test('the marker of a reset is damaged if its contents are invalid, but not if it cannot be read', (t) => {
+  const [invalid, unreadable] = [temporaryDirectory('invalid'), temporaryDirectory('unreadable')];
+  writeFileSync(join(invalid, resetNoteName), '{');
+  t.throws(() => pendingReset(invalid), { code: 'damaged' });
+  mkdirSync(join(unreadable, resetNoteName));
+  t.is(toQuorateError(t.throws(() => pendingReset(unreadable))).code, 'invalid-path');
 });
 
 test('a received file that is no snapshot is not called by its temporary name', async (t) => {
