@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { featureGateNames } from '../../messaging/feature-gates.js';
 import type { ApiClient, ApiParams, Entity, ModelChange, OperationView } from '../../messaging/index.js';
+import { kinds } from '../../messaging/kinds/index.js';
 import { type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import {
   agreeTimeoutMs,
@@ -65,7 +66,7 @@ export interface TestCluster {
    */
   transfer(to?: string): Promise<OperationView>;
 
-  /** The routers, services, identities and policies on one controller, read without asking the leader. */
+  /** The entities of all kinds on one controller, read without asking the leader. */
   modelOf(id: string): Promise<readonly Entity[]>;
   /** All changes in this controller's journal, oldest first. */
   changesOf(id: string): Promise<readonly ModelChange[]>;
@@ -73,7 +74,6 @@ export interface TestCluster {
   end(): Promise<void>;
 }
 
-const kinds = ['router', 'service', 'identity', 'policy'] as const;
 const pageSize = 1000;
 const requestTimeoutMs = 30_000;
 
@@ -160,7 +160,8 @@ class RunningCluster extends ClusterProcesses implements TestCluster {
 
   async modelOf(id: string): Promise<readonly Entity[]> {
     const entities: Entity[] = [];
-    for (const kind of kinds) {
+    // An older version returns an empty list for a kind that it does not know.
+    for (const { kind } of kinds) {
       let more = true;
       for (let after: string | undefined; more; after = entities.at(-1)?.id) {
         const page = await this.api.request('model.list', { kind, after, limit: pageSize, stale: true }, { node: id });
