@@ -245,7 +245,7 @@ export class Applier {
     if (!this.#catchingUp) return answerReads();
     const entries = storage.raft.entries(from, this.#committed + 1, replayBytesMax) ?? [];
     if (entries.length === 0)
-      throw new QuorateError('damaged', `The model is at ${from - 1}, and the log does not reach back to that.`);
+      throw new QuorateError('damaged', `The model is at index ${from - 1}, but the next entry is not in the log.`);
     this.#catchingUp = this.#applyInOrder(entries, (part) => this.#applyParts(part));
     if (this.#catchingUp) scheduler.turn(() => guard(() => this.#catchUp()));
   }
@@ -296,7 +296,7 @@ export class Applier {
     for (let from = this.appliedIndex + 1; from <= through; from = this.appliedIndex + 1) {
       const entries = this.#options.storage.raft.entries(from, through + 1, replayBytesMax);
       if (entries === undefined || entries.length === 0)
-        throw new QuorateError('damaged', `The model is at ${from - 1}, and the log does not reach back to that.`);
+        throw new QuorateError('damaged', `The model is at index ${from - 1}, but the next entry is not in the log.`);
       if (!this.#applyInOrder(entries, (part) => this.#applyEntries(part))) break;
     }
     this.#options.answerReads();

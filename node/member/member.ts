@@ -578,7 +578,9 @@ export class Member implements Replica {
     const { storage, nodeId, clock } = this.#options;
     storage.raft.beginAfter(incarnation);
     const details = { mayBeEnded: incarnation > clock.now() || !this.core.hasPromised };
-    this.#fail(new QuorateError('id-in-use', `${nodeId} has spoken elsewhere since this process started`, { details }));
+    this.#fail(
+      new QuorateError('id-in-use', `another process has used the id ${nodeId} with a later start time`, { details }),
+    );
   }
 
   #onRemoved(removal: NonNullable<Ready['removed']>): void {

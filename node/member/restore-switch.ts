@@ -179,7 +179,7 @@ export class RestoreSwitch {
  */
 function haltedBy(error: unknown): unknown {
   if (!(error instanceof QuorateError)) return error;
-  const message = `The restore cannot go on here: ${error.message}`;
+  const message = `The restore cannot continue on this controller: ${error.message}`;
   switch (error.code) {
     case 'storage-full': {
       const remedy = 'Free space, and start the controller again. It then continues the restore.';

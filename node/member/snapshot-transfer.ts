@@ -218,7 +218,12 @@ export class SnapshotFetcher {
   async #pull(leader: NodeId, atLeast: Index, isCurrent: () => boolean): Promise<StagedSnapshot | undefined> {
     const { storage } = this.#options;
     const answer = await this.#describe(leader, atLeast, isCurrent);
-    const described = validate(describedSchema, decode(answer), 'snapshot-invalid', `the description by ${leader}`);
+    const described = validate(
+      describedSchema,
+      decode(answer),
+      'snapshot-invalid',
+      `the snapshot description from ${leader}`,
+    );
     if (!isCurrent()) return undefined;
     const staging = storage.beginStaging({ sizeBytes: described.sizeBytes, sha256: described.sha256 });
     await pullChunks({ ...this.#options, pace: this.#pace }, leader, staging, isCurrent);
@@ -260,7 +265,10 @@ export class SnapshotFetcher {
     const held = this.#options.storage.model.meta()?.logTimeline;
     if (held === undefined || relateTimelines(held, manifest.meta.logTimeline) === 'same') return;
     staging.discard();
-    throw new QuorateError('timeline-conflict', `the snapshot of ${leader} belongs to another log than this member's`);
+    throw new QuorateError(
+      'timeline-conflict',
+      `the snapshot of ${leader} belongs to a different log timeline than this member`,
+    );
   }
 }
 
@@ -289,7 +297,7 @@ export async function pullChunks(
     }
     const bytes = await inFlight.shift();
     if (bytes === undefined || !staging.writeChunk(staging.receivedBytes, bytes)) {
-      throw new QuorateError('snapshot-invalid', `a chunk from ${from} did not fit`);
+      throw new QuorateError('snapshot-invalid', `a snapshot chunk from ${from} has the wrong offset or size`);
     }
     pulling.onProgress?.({ from, receivedBytes: staging.receivedBytes, sizeBytes });
   }
@@ -311,7 +319,10 @@ async function pullChunk(
         pace.requestTimeoutMs,
       );
       if (chunk.length === bytes) return chunk;
-      throw new QuorateError('snapshot-invalid', `${from} sent ${chunk.length} bytes of a chunk of ${bytes}`);
+      throw new QuorateError(
+        'snapshot-invalid',
+        `${from} sent a snapshot chunk of ${chunk.length} bytes instead of ${bytes}`,
+      );
     } catch (error) {
       const final = error instanceof QuorateError && error.code === 'snapshot-required';
       if (final || attempt >= chunkAttemptsMax) throw error;

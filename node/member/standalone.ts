@@ -61,7 +61,10 @@ export class Standalone implements Replica {
   constructor(options: StandaloneOptions) {
     const indexType = options.model.meta()?.position.indexType;
     if (indexType !== 'legacy')
-      throw new QuorateError('ambiguous-state', 'A controller serves alone only with a model of its own.');
+      throw new QuorateError(
+        'ambiguous-state',
+        'The controller cannot run standalone: its model is missing, or belongs to a cluster.',
+      );
     this.#options = options;
     this.#syncWatch = new SyncWatch({
       clock: options.clock,
@@ -139,7 +142,7 @@ export class Standalone implements Replica {
   #refusal(data: Uint8Array): QuorateError | null {
     if (this.#stopped) return new QuorateError('stopping');
     if (data.length > proposalBytesMax)
-      return new QuorateError('too-large', `the command has ${data.length} bytes; it may have ${proposalBytesMax}`);
+      return new QuorateError('too-large', `the command has ${data.length} bytes; the limit is ${proposalBytesMax}`);
     return this.#waiting.length >= waitingMax ? new QuorateError('overloaded') : null;
   }
 
@@ -197,7 +200,7 @@ export class Standalone implements Replica {
     const now = this.#options.clock.monotonicMs();
     batch.forEach(({ since, callback }, place) => {
       const entry = applied[place];
-      if (entry === undefined) throw new Error('an entry that follows on was not applied');
+      if (entry === undefined) throw new Error('the next entry was not applied');
       this.commitLatency.add(now - since, now);
       callback({ ok: true, entry });
     });

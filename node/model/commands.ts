@@ -278,16 +278,15 @@ export const restoreMark: Uint8Array = Uint8Array.from([
 export function decodeCommand(data: Uint8Array, formatMax: number = supportedVersions.max): Command {
   const [format, type, ...fields] = decodeArray(data);
   if (typeof format !== 'number' || typeof type !== 'string')
-    throw new UnappliableEntry('undecodable', 'the entry holds no command');
+    throw new UnappliableEntry('undecodable', 'the entry contains no command');
   if (format > formatMax) {
     throw new UnappliableEntry(
       'newer',
-      `the log holds a command (${type}) of protocol version ${format}; this controller understands versions up to ${formatMax}`,
+      `the log contains a command (${type}) of protocol version ${format}; this controller understands versions up to ${formatMax}`,
     );
   }
   const command = takeUp(type, fields);
-  if (command === undefined)
-    throw new UnappliableEntry('undecodable', `the log holds a command that does not exist: ${type}`);
+  if (command === undefined) throw new UnappliableEntry('undecodable', `the log contains an unknown command: ${type}`);
   const hasOptions = data[0] === bracket && format >= featureGates['lasting-journal'].since;
   return hasOptions ? Object.assign(command, fields.at(-1)) : command;
 }
@@ -299,7 +298,7 @@ function decodeArray(data: Uint8Array): unknown[] {
   } catch (error) {
     throw new UnappliableEntry('undecodable', 'the entry is neither MessagePack nor JSON', { cause: error });
   }
-  throw new UnappliableEntry('undecodable', 'the entry holds no command');
+  throw new UnappliableEntry('undecodable', 'the entry contains no command');
 }
 
 function takeUp(type: string, fields: unknown[]): Command | undefined {
@@ -366,6 +365,6 @@ export function decodeMembershipContext(
   if (data === undefined || data.length === 0) return { members: [] };
   const [format, members] = decodeArray(data);
   if (typeof format === 'number' && format > formatMax)
-    throw new UnappliableEntry('newer', `the log holds a change of membership of format ${format}`);
+    throw new UnappliableEntry('newer', `the log contains a membership change of format ${format}`);
   return { members: members as readonly Member[] };
 }

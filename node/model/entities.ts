@@ -187,7 +187,7 @@ function definitionOf(kind: string): KindDefinition {
   const definition = findKind(kind);
   invariant(
     definition !== undefined,
-    () => `the log holds an entity of the kind ${kind}, which this version does not know`,
+    () => `the log contains an entity of the kind ${kind}, which this version does not know`,
   );
   return definition;
 }

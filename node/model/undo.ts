@@ -53,7 +53,7 @@ function continues(row: ChangeRow, earlier: ChangeRow | undefined): boolean {
  */
 export function inverseOf(net: NetChange, now: Entity | undefined, stamp: Stamp): EntityCommand | null {
   const { kind, id, before, after, last } = net;
-  if (before === undefined) throw new Error(`what the ${kind} ${id} was is not known`);
+  if (before === undefined) throw new Error(`the previous state of the ${kind} ${id} is not known`);
   if (before === null) return now === undefined ? null : { type: 'delete', ...stamp, kind, id, ...expecting(now) };
   if (now === undefined) {
     const { version, createdAt, updatedAt } = last.entity;

@@ -12,7 +12,7 @@ interface Pending<T> {
 const unknown = {
   ok: false,
   code: 'unknown',
-  message: 'the leader went away before it answered; it is safe to retry with the same request id',
+  message: 'the leader was lost before it answered; it is safe to retry with the same request id',
 } as const;
 
 export class Forwarded {

@@ -57,7 +57,7 @@ export class RaftLog {
     const last = store.lastIndex();
     invariant(
       applied >= store.firstIndex() - 1,
-      () => `the state machine stands at ${applied}, and the log begins only at ${store.firstIndex()}`,
+      () => `the state machine is at ${applied}, and the log begins only at ${store.firstIndex()}`,
     );
     invariant(
       Math.max(commit, applied) <= last,
@@ -149,7 +149,7 @@ export class RaftLog {
       const stored = this.#store.entries(low, Math.min(high, this.#tailStart), bytesMax);
       invariant(
         stored === undefined || stored[0]?.index === low,
-        () => `the store was asked for entry ${low} and gave another`,
+        () => `the store was asked for entry ${low} and returned another`,
       );
       return stored;
     }
@@ -253,7 +253,7 @@ export class RaftLog {
 
   /** Replaces the whole log with a snapshot, which the next Ready hands to the driver to install. */
   restore(snapshot: SnapshotMeta): void {
-    invariant(snapshot.index > this.#commit, 'a snapshot would take back what is committed');
+    invariant(snapshot.index > this.#commit, 'a snapshot would undo committed entries');
     this.#stable = Math.min(this.#stable, this.#commit);
     for (const write of this.#writes) write.upTo = Math.min(write.upTo, this.#commit);
     this.#snapshot = snapshot;

@@ -2,7 +2,7 @@
  * Membership changes: how the leader proposes them, how every member applies them (dissertation, chapter 4), and how
  * removed members learn of their removal.
  */
-import { applyConfChange, isJoint, isRemoved } from './configuration.js';
+import { applyConfChange, type ChangeRefusal, isJoint, isRemoved } from './configuration.js';
 import { knownGeneration, noteConfiguredGenerations } from './generations.js';
 import { invariant } from './invariant.js';
 import { trackMembers } from './progress.js';
@@ -12,6 +12,17 @@ import { advanceCommit, appendToOwnLog, replicate } from './replication.js';
 import type { LeaderState, MemberState } from './state.js';
 import { mostUpToDate } from './transfer.js';
 import type { ConfChange, ConfChangeResult, Entry, Index, Message, NodeId } from './types.js';
+
+const refusalTexts: Readonly<Record<ChangeRefusal, string>> = {
+  'no-voters-left': 'the change would leave no voters',
+  'several-voters-changed': 'a change of several voters needs a joint configuration',
+  'already-joint': 'the cluster is already in a joint configuration',
+  'not-joint': 'the cluster is not in a joint configuration',
+  'no-voters': 'a cluster without voters cannot enter a joint configuration',
+  'id-was-removed': 'the id belongs to a removed member',
+  'id-was-not-removed': 'the id cannot be readmitted, because it was not removed',
+  'malformed-id': 'the id is not valid',
+};
 
 /**
  * Proposes a membership change. Only one change may be pending, and none is accepted before this leader has committed
@@ -27,10 +38,10 @@ export function proposeConfChange(s: MemberState, change: ConfChange): ConfChang
   if (s.removed) return { ok: false, code: 'removed', message: 'this member has been removed from the cluster' };
   const lead = s.lead;
   if (!lead)
-    return { ok: false, code: 'not-leader', message: 'only the leader changes the membership', leader: s.leader };
+    return { ok: false, code: 'not-leader', message: 'only the leader can change the membership', leader: s.leader };
   const full = fullDisks(s, lead);
   if (full !== undefined) return full;
-  if (lead.transfer) return { ok: false, code: 'transferring', message: 'leadership is being handed over' };
+  if (lead.transfer) return { ok: false, code: 'transferring', message: 'leadership is being transferred' };
   if (!s.committedInTerm) {
     return { ok: false, code: 'no-commit-in-term', message: 'this leader has not committed an entry of its term yet' };
   }
@@ -42,12 +53,12 @@ export function proposeConfChange(s: MemberState, change: ConfChange): ConfChang
     };
   }
   if (isJoint(s.configuration) && change.transition !== 'leave-joint') {
-    return { ok: false, code: 'change-pending', message: 'the joint configuration has to be left first' };
+    return { ok: false, code: 'change-pending', message: 'the cluster is still in a joint configuration' };
   }
   const outcome = applyConfChange(s.configuration, change);
   if (!outcome.ok) {
     const which = outcome.id === undefined ? '' : `: ${outcome.id}`;
-    return { ok: false, code: 'invalid-change', message: `${outcome.reason}${which}` };
+    return { ok: false, code: 'invalid-change', message: `${refusalTexts[outcome.reason]}${which}` };
   }
   const index = appendToOwnLog(s, [{ type: 'configuration', change }]);
   lead.pendingChangeIndex = index;

@@ -17,7 +17,7 @@ export function propose(s: MemberState, data: readonly Uint8Array[], proposalId:
   if (leader === undefined) return { ok: false, code: 'not-leader', message: 'no leader is known' };
   const name = s.forwarded.addProposal(proposalId);
   if (name === undefined) {
-    return { ok: false, code: 'overloaded', message: 'too many forwarded proposals wait for an answer', leader };
+    return { ok: false, code: 'overloaded', message: 'too many forwarded proposals are waiting for an answer', leader };
   }
   s.send({ type: 'propose', to: leader, proposalId: name, data });
   return { ok: true, forwarded: true, leader };
@@ -32,7 +32,7 @@ export function fullDisks(s: MemberState, lead: LeaderState): Refusal<'storage-f
     return {
       ok: false,
       code: 'storage-full',
-      message: 'disks are full, and the voters that have room are no majority',
+      message: 'too many voters have a full disk: the others are not a quorum',
     };
   return s.hasRoom ? undefined : { ok: false, code: 'storage-full', message: "the leader's disk is full" };
 }
@@ -40,11 +40,11 @@ export function fullDisks(s: MemberState, lead: LeaderState): Refusal<'storage-f
 /** Appends all entries, or none. */
 function append(s: MemberState, data: readonly Uint8Array[]): Appended | Refusal<ProposeRefusalCode> {
   const { lead, limits } = s;
-  if (!lead) return { ok: false, code: 'not-leader', message: 'this member does not lead', leader: s.leader };
+  if (!lead) return { ok: false, code: 'not-leader', message: 'this member is not the leader', leader: s.leader };
   const full = fullDisks(s, lead);
   if (full !== undefined) return full;
   if (lead.transfer) {
-    return { ok: false, code: 'transferring', message: `leadership is being handed to ${lead.transfer.target}` };
+    return { ok: false, code: 'transferring', message: `leadership is being transferred to ${lead.transfer.target}` };
   }
   let bytes = 0;
   for (const one of data) {
@@ -52,14 +52,18 @@ function append(s: MemberState, data: readonly Uint8Array[]): Appended | Refusal
       return {
         ok: false,
         code: 'too-large',
-        message: `${one.length} bytes, where ${limits.proposalBytesMax} are allowed`,
+        message: `the proposal has ${one.length} bytes; the limit is ${limits.proposalBytesMax}`,
       };
     }
     bytes += entryBytes({ type: 'normal', term: s.term, index: 0, data: one });
   }
   // One proposal is always accepted when nothing is uncommitted, so that a low limit cannot stop the cluster.
   if (lead.uncommittedBytes > 0 && lead.uncommittedBytes + bytes > limits.uncommittedBytesMax) {
-    return { ok: false, code: 'overloaded', message: `${lead.uncommittedBytes} bytes wait to be committed already` };
+    return {
+      ok: false,
+      code: 'overloaded',
+      message: `${lead.uncommittedBytes} bytes are already waiting to be committed`,
+    };
   }
   const index = appendToOwnLog(
     s,

@@ -5,7 +5,7 @@ import { broadcastHeartbeat, sendHeartbeats } from './replication.js';
 import type { LeaderState, MemberState } from './state.js';
 import type { ReadIndexReply, ReadIndexRequest, ReadIndexResult } from './types.js';
 
-const overloaded = { ok: false, code: 'overloaded', message: 'too many reads wait for an answer' } as const;
+const overloaded = { ok: false, code: 'overloaded', message: 'too many reads are waiting for an answer' } as const;
 
 export function readIndex(s: MemberState, requestId: string): ReadIndexResult {
   if (s.removed) return { ok: false, code: 'removed', message: 'this member has been removed from the cluster' };
@@ -59,7 +59,7 @@ export function handleReadIndex(s: MemberState, message: ReadIndexRequest): void
     answer(
       s,
       { from, requestId },
-      { ok: false, code: 'not-leader', message: 'this member does not lead', leader: s.leader },
+      { ok: false, code: 'not-leader', message: 'this member is not the leader', leader: s.leader },
     );
   } else if (!s.lead.reads.add({ from, requestId })) {
     answer(s, { from, requestId }, overloaded);

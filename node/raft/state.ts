@@ -430,7 +430,7 @@ export class MemberState {
     const refusal = {
       ok: false,
       code: 'not-leader',
-      message: 'leadership was lost before a quorum had confirmed it',
+      message: 'leadership was lost before a quorum had confirmed the read',
     } as const;
     for (const { from, requestId } of lead.reads.abandon()) {
       if (from === this.id) this.outbox.readResults.push({ requestId, result: refusal });
@@ -454,6 +454,6 @@ function checkLimits(limits: RaftLimits): void {
   }
   invariant(
     limits.heartbeatTicks < limits.electionTimeoutTicks,
-    'a leader must send heartbeats more often than its followers lose patience',
+    'the heartbeat interval must be shorter than the election timeout',
   );
 }

@@ -22,11 +22,15 @@ export function transferLeadership(s: MemberState, asked: NodeId | undefined): T
     return {
       ok: false,
       code: 'transferring',
-      message: `leadership is being handed to ${lead.transfer.target} already`,
+      message: `leadership is already being transferred to ${lead.transfer.target}`,
     };
   }
   if (target === undefined || !s.configuration.voters.includes(target)) {
-    return { ok: false, code: 'invalid-target', message: `${target ?? 'nobody else'} is not a voter that stays` };
+    const message =
+      target === undefined
+        ? 'no other voter can take over the leadership'
+        : `${target} is not a voter, or is about to stop being one`;
+    return { ok: false, code: 'invalid-target', message };
   }
   if (!lead.transfer) beginTransfer(s, lead, target);
   return { ok: true, forwarded: false };
@@ -34,7 +38,7 @@ export function transferLeadership(s: MemberState, asked: NodeId | undefined): T
 
 function forwardTransfer(s: MemberState, target: NodeId | undefined): TransferResult {
   if (s.leader === undefined || target === undefined) {
-    return { ok: false, code: 'not-leader', message: 'this member does not lead', leader: s.leader };
+    return { ok: false, code: 'not-leader', message: 'this member is not the leader', leader: s.leader };
   }
   s.send({ type: 'transferLeadership', to: s.leader, target });
   return { ok: true, forwarded: true };

@@ -121,7 +121,7 @@ function setJournalMode(database: Connection, path: string, mode: 'WAL' | 'DELET
   if (String(found).toUpperCase() === mode) return;
   throw new QuorateError(
     'invalid-config',
-    `The file system of ${path} cannot hold a database safely (journal mode ${found}).`,
+    `The file system of ${path} cannot store a database safely (journal mode ${found}).`,
     {
       remedy: 'Give the controller a data directory on a local disk with --data-dir.',
     },
@@ -184,7 +184,7 @@ function refuseForeign(database: Connection, path: string, schema: Schema): void
   if (version > schema.version) {
     throw new QuorateError(
       'newer-schema',
-      `${path} has schema version ${version}; this version knows up to ${schema.version}.`,
+      `${path} has schema version ${version}; this version supports up to ${schema.version}.`,
     );
   }
   if (version > 0 && applicationIdOf(database) !== schema.applicationId) {
@@ -220,7 +220,11 @@ export function missingTables(database: Connection, schema: Schema): readonly st
 function refuseLoss(database: Connection, path: string, schema: Schema): void {
   const missing = missingTables(database, schema);
   if (missing.length > 0 && schema.holdsData(database, tableNames(database))) {
-    throw new QuorateError('damaged', `${path} has lost its table ${missing.join(', ')}.`, { details: { missing } });
+    throw new QuorateError(
+      'damaged',
+      `${path} has lost its ${missing.length === 1 ? 'table' : 'tables'} ${missing.join(', ')}.`,
+      { details: { missing } },
+    );
   }
 }
 
@@ -252,7 +256,7 @@ export function toStorageError(error: unknown, path: string, tryToWrite = trialW
     const user = process.geteuid?.() ?? 'USER';
     const directory = dirname(path);
     return new QuorateError('not-writable', `This process (user ${user}) may not write ${path}.`, {
-      remedy: `Give the directory to the user that the controller runs as: \`chown -R ${user} ${shellWord(directory)}\`.`,
+      remedy: `Make the user that runs the controller the owner of the directory: \`chown -R ${user} ${shellWord(directory)}\`.`,
       cause: error,
     });
   }

@@ -321,7 +321,7 @@ class FileStorage implements DirectoryStorage {
     if (this.#model.meta() !== undefined || this.raft.lastIndex() > 0 || this.raft.identity() !== null) {
       throw new QuorateError(
         'ambiguous-state',
-        `${this.#directory} already holds a history, so a new one cannot begin there.`,
+        `${this.#directory} already contains data, so it cannot be initialised.`,
       );
     }
     if (state.snapshot.index < 1 || state.snapshot.term < 1)
@@ -370,7 +370,7 @@ class FileStorage implements DirectoryStorage {
     if (this.#model.meta() !== undefined || this.raft.lastIndex() > 0 || this.raft.identity() !== null)
       throw new QuorateError(
         'ambiguous-state',
-        `${this.#directory} already holds a history, so a new one cannot begin there.`,
+        `${this.#directory} already contains data, so it cannot be initialised.`,
       );
     const { meta } = writeStandaloneModel(this.#stagingFolder, state);
     const pending = { file: initialName, index: meta.position.index, term: meta.term };
@@ -396,7 +396,7 @@ class FileStorage implements DirectoryStorage {
     if (this.#closed) throw new QuorateError('stopping');
     const index = this.#model.meta()?.position.index;
     if (index !== copied.index)
-      throw new QuorateError('behind', `The model is at ${index}, and its copy at ${copied.index}.`);
+      throw new QuorateError('behind', `The model is at index ${index}, but its copy is at ${copied.index}.`);
     const pending = { file: modeName, index: change.index, term: change.term };
     if (change.indexType === 'raft') this.raft.commitInstall({ ...logAfter(change), identity, pending });
     else this.raft.commitStandalone({ identity, pending });

@@ -53,7 +53,7 @@ export function readArguments<const Options extends ParseArgsOptionsConfig>(
 export function refuse({ command }: Usage, reason: string): never {
   const [sentence = reason] = reason.split('. ');
   process.stderr.write(
-    `${sentence.replaceAll('\n', ' ').replace(/\.$/, '')}; \`${command} -- --help\` says what there is\n`,
+    `${sentence.replaceAll('\n', ' ').replace(/\.$/, '')}; \`${command} -- --help\` lists the options\n`,
   );
   process.exit(2);
 }

@@ -28,7 +28,8 @@ export function readBarrier(replica: Replica): Promise<void> {
 
 /** The error that explains why a committed command changed nothing. */
 export function refusalOf(outcome: AppliedEntry['outcome']): QuorateError {
-  if (outcome.type !== 'refused') return new QuorateError('internal', `the command came out as ${outcome.type}`);
+  if (outcome.type !== 'refused')
+    return new QuorateError('internal', `the command had the unexpected outcome ${outcome.type}`);
   const code = isErrorCode(outcome.code) ? outcome.code : 'internal';
   return new QuorateError(code, outcome.message);
 }

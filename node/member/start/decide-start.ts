@@ -103,9 +103,9 @@ export interface StartRule {
 }
 
 const resetAndJoin =
-  'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
+  'Remove it from the cluster with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
 const reset =
-  'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), start it with a new --id, and join that: `quorate members join ID`.';
+  'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), start it with a new --id, and join that id: `quorate members join ID`.';
 
 /** The remedy for a standalone controller. No other controller can provide the model, so it has to start over. */
 const resetAndBegin =
@@ -200,7 +200,7 @@ export const startRules: readonly StartRule[] = [
     outcome: {
       code: 'invalid-config',
       found: 'Settings contradict each other: {asked}.',
-      remedy: 'Use only one of them: a model has one source.',
+      remedy: 'Use only one of them.',
     },
   },
 
@@ -230,7 +230,7 @@ export const startRules: readonly StartRule[] = [
     when: { removed: ['yes'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'The data directory {directory} says that it was removed, but not from which cluster.',
+      found: 'The data directory {directory} is marked as removed, but does not record from which cluster.',
       remedy: reset,
     },
   },
@@ -241,7 +241,7 @@ export const startRules: readonly StartRule[] = [
     when: { owner: ['nobody'], raft: ['joining', 'standalone', 'member'] },
     outcome: {
       code: 'damaged',
-      found: 'The data directory {directory} contains a log, but not its owner.',
+      found: 'The data directory {directory} contains a log, but no record of its owner.',
       remedy: resetAndJoin,
     },
   },
@@ -261,7 +261,7 @@ export const startRules: readonly StartRule[] = [
     when: { fit: ['other-cluster'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'Log and model in {directory} are of different clusters: {details}.',
+      found: 'The log and the model in {directory} belong to different clusters: {details}.',
       remedy: resetAndJoin,
     },
   },
@@ -270,7 +270,7 @@ export const startRules: readonly StartRule[] = [
     when: { fit: ['other-timeline'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'Log and model in {directory} are of different timelines: {details}.',
+      found: 'The log and the model in {directory} belong to different timelines: {details}.',
       remedy: resetAndJoin,
     },
   },
@@ -297,7 +297,7 @@ export const startRules: readonly StartRule[] = [
     when: { model: ['none'], raft: ['none', 'contacted', 'joining', 'standalone'], asked: ['recover'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'The data directory {directory} holds no model to recover.',
+      found: 'The data directory {directory} contains no model to recover.',
       remedy:
         'Recover on a surviving member. Start this controller without a recovery, and join it: `quorate members join ID`.',
     },
@@ -352,7 +352,7 @@ export const startRules: readonly StartRule[] = [
     when: { raft: ['standalone'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'The controller {node} is standalone, and {directory} holds the model of a cluster.',
+      found: 'The controller {node} is standalone, but {directory} contains the model of a cluster.',
       remedy: reset,
     },
   },
@@ -361,7 +361,8 @@ export const startRules: readonly StartRule[] = [
     when: { raft: ['none'], model: ['legacy'] },
     outcome: {
       code: 'damaged',
-      found: 'The data directory {directory} contains the model of a standalone controller, but not its owner.',
+      found:
+        'The data directory {directory} contains the model of a standalone controller, but no record of its owner.',
       remedy: resetAndBegin,
     },
   },
@@ -378,9 +379,9 @@ export const startRules: readonly StartRule[] = [
     outcome: {
       code: 'damaged',
       found:
-        'The data directory {directory} holds the model of a member, but its log and its votes are missing. It cannot be a safe voter.',
+        'The data directory {directory} contains the model of a member, but its log and its votes are missing. It cannot vote safely.',
       remedy:
-        'Remove it from a member with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
+        'Remove it from the cluster with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
     },
   },
   { name: 'joining', when: { raft: ['joining'], model: ['none'] }, outcome: 'start-member' },
@@ -399,7 +400,7 @@ export const startRules: readonly StartRule[] = [
     when: { raft: ['member'], model: ['none'] },
     outcome: {
       code: 'damaged',
-      found: 'The data directory {directory} holds a log, but the model before it is gone.',
+      found: 'The data directory {directory} contains a log, but its model is missing.',
       remedy: resetAndJoin,
     },
   },
@@ -408,7 +409,7 @@ export const startRules: readonly StartRule[] = [
     when: { raft: ['member'], model: ['legacy'] },
     outcome: {
       code: 'ambiguous-state',
-      found: 'The data directory {directory} holds the log of a member and the model of a standalone controller.',
+      found: 'The data directory {directory} contains the log of a member and the model of a standalone controller.',
       remedy: resetAndJoin,
     },
   },
@@ -595,6 +596,6 @@ function detailsOf({ raft, model }: DirectoryFacts): string {
       : `controller ${identity.nodeId} of cluster ${identity.clusterName} (${identity.clusterId})`;
   if (model.meta === null) return owner;
   const { position, clusterId } = model.meta;
-  const log = `the log of ${owner} holds entries after ${point.index} up to ${raft.lastIndex} on ${point.timeline === null ? 'no timeline' : `timeline epoch ${point.timeline.epoch}`}`;
+  const log = `the log of ${owner} has entries after ${point.index} up to ${raft.lastIndex} on ${point.timeline === null ? 'no timeline' : `timeline epoch ${point.timeline.epoch}`}`;
   return `${log}; the model is at index ${position.index} on timeline epoch ${position.timeline.epoch} of cluster ${clusterId}`;
 }

@@ -62,9 +62,13 @@ export function examineForRecovery(facts: DirectoryFacts, given: GivenOwner): Re
   if (outcome.outcome !== 'recover' || meta === null)
     throw new QuorateError('not-a-member', `The data directory ${facts.directory} contains nothing to recover.`);
   if (node === null || cluster === null) {
-    throw new QuorateError('invalid-config', `The data directory ${facts.directory} does not name its owner.`, {
-      remedy: 'Give the id of the controller with --id, and the name of its cluster with --owner-cluster.',
-    });
+    throw new QuorateError(
+      'invalid-config',
+      `The data directory ${facts.directory} does not record which controller and cluster it belongs to.`,
+      {
+        remedy: 'Give the id of the controller with --id, and the name of its cluster with --owner-cluster.',
+      },
+    );
   }
   const { lastIndex, lastTerm, hardState } = facts.raft;
   const { position, term, configuration } = meta;

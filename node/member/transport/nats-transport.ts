@@ -140,7 +140,7 @@ export class NatsTransport implements Transport {
     }
     if (answer[0] === answerOk) return answer.subarray(1);
     throw QuorateError.fromWire(
-      validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer of ${to} is not understood`),
+      validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer from ${to} is not valid`),
     );
   }
 

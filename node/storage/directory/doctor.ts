@@ -22,6 +22,7 @@ import { fail, ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/text/shell-word.js';
+import { plural } from '../../../messaging/text/words.js';
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
@@ -100,7 +101,7 @@ function replaceRemedy(
   const { node, cluster, voters, membership } = contents;
   const isAlone = voters === 1 || membership === 'standalone';
   if (!isAlone)
-    return `Remove it from a member with \`quorate members remove ${shellOperands(node ?? 'ID')}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
+    return `Remove it from the cluster with \`quorate members remove ${shellOperands(node ?? 'ID')}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
   if (isModelWhole && membership !== 'standalone')
     return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} ${shellOption('id', node ?? 'ID')} ${shellOption('owner-cluster', cluster ?? 'CLUSTER')}\`.`;
   return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE ${shellOption('id', node ?? 'ID')} --data-dir ${shellWord(directory)}\`.`;
@@ -137,7 +138,7 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
     ...examineTail(raft),
     ok(
       'promises',
-      `The member is in term ${hardState.term}, has voted for ${hardState.vote === '' ? 'nobody' : hardState.vote}, knows entries up to ${hardState.commit} to be committed.`,
+      `The member is in term ${hardState.term}, has ${hardState.vote === '' ? 'not voted' : `voted for ${hardState.vote}`}, and its commit index is ${hardState.commit}.`,
     ),
     ...olderSchema('raft.db', raft.schema, raft.schemaVersion),
   ];
@@ -150,7 +151,7 @@ function examineRaft(facts: DirectoryFacts, contents: DirectoryContents): readon
 function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: DirectoryFacts['raft']): readonly Finding[] {
   const [first] = droppable;
   const healing =
-    'Start it while the other voters run: there is nothing else to do. If this happens again, examine the disk, and replace the controller: `quorate members replace ID NEW`.';
+    'Start it while the other voters are running: it repairs its log automatically. If this happens again, examine the disk, and replace the controller: `quorate members replace ID NEW`.';
   const findings: Finding[] = [];
   if (first !== undefined)
     findings.push(
@@ -166,7 +167,7 @@ function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: Direct
         'debt',
         requiredLogEnd.index === unknownLogEnd.index
           ? 'The directory is a copy, or lacks entries that its member had acknowledged: the member neither votes nor acknowledges until it has caught up.'
-          : `It lost entries that it may have acknowledged, up to ${requiredLogEnd.index} in term ${requiredLogEnd.term}: it does not vote until it has them again.`,
+          : `The member lost entries that it may have acknowledged, up to ${requiredLogEnd.index} in term ${requiredLogEnd.term}: it does not vote until it has them again.`,
         healing,
       ),
     );
@@ -192,7 +193,7 @@ function examineModel(facts: DirectoryFacts, contents: DirectoryContents): reado
       : [
           warn(
             'install',
-            `A snapshot at index ${raft.pendingInstall.index} was being installed; the file is there.`,
+            `A snapshot at index ${raft.pendingInstall.index} was being installed; its file is present.`,
             'The next start finishes it: there is nothing to do.',
           ),
         ]),
@@ -209,9 +210,7 @@ function newerSchema(check: string, version: number): Finding {
 
 function olderSchema(check: string, age: string, version: number): readonly Finding[] {
   if (age !== 'older') return [];
-  return [
-    warn(check, `${check} has schema version ${version}, of an older version.`, 'The next start brings it up to date.'),
-  ];
+  return [warn(check, `${check} has the older schema version ${version}.`, 'The next start brings it up to date.')];
 }
 
 // ---------------------------------------------------------------------------------------- consistency of log and model
@@ -230,7 +229,7 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
       if (raft.identity === null) return [ok('positions', `${stands}.`)];
       const behind = Math.max(0, Math.min(raft.hardState.commit, raft.lastIndex) - index);
       const replayed =
-        behind === 0 ? 'nothing is left to apply' : `${behind} entries will be applied again at the start`;
+        behind === 0 ? 'nothing is left to apply' : `${plural(behind, 'entry')} will be applied again at the start`;
       return [
         ok('positions', `${stands}; the log begins after ${point.index} and ends at ${raft.lastIndex}: ${replayed}.`),
       ];
@@ -253,7 +252,11 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
       ];
     case 'other-cluster':
       return [
-        fail('positions', `The model is of cluster ${meta.clusterId}, the log of ${raft.identity?.clusterId}.`, remedy),
+        fail(
+          'positions',
+          `The model belongs to the cluster ${meta.clusterId}, but the log to ${raft.identity?.clusterId}.`,
+          remedy,
+        ),
       ];
   }
 }
@@ -263,7 +266,7 @@ function examineMembership({ directory, raft }: DirectoryFacts): readonly Findin
   return [
     warn(
       'removed',
-      `It was removed from its cluster (${raft.removed.by} said so, index ${raft.removed.index}) and serves nobody.`,
+      `The controller was removed from its cluster (reported by ${raft.removed.by}, index ${raft.removed.index}) and serves no requests.`,
       `To use the machine again: \`quorate reset --data-dir ${shellWord(directory)}\`, then join it again.`,
     ),
   ];
@@ -308,8 +311,7 @@ function examineSnapshots(directory: string): readonly Finding[] {
       }
     }
   }
-  if (whole > 0)
-    findings.unshift(ok('snapshots', `${whole} snapshot${whole === 1 ? '' : 's'} in it, whole and undamaged.`));
+  if (whole > 0) findings.unshift(ok('snapshots', `The directory contains ${plural(whole, 'undamaged snapshot')}.`));
   return findings;
 }
 
@@ -329,8 +331,8 @@ function examineSpace({ directory }: DirectoryFacts): Finding {
   const free = bavail * bsize;
   const held = sizeOf(join(directory, modelFileName)) + sizeOf(join(directory, raftFileName));
   const wanted = Math.max(freeWarnMinBytes, freeWarnFactor * held);
-  const sentence = `${mebibytes(free)} are free on its disk; ${mebibytes(wanted)} leave room for the log, a snapshot, and an incoming one.`;
-  if (free < freeFailBytes) return fail('free-space', sentence, 'Free space before it is started.');
+  const sentence = `${mebibytes(free)} are free on the disk; ${mebibytes(wanted)} are recommended for the log, a new snapshot and an incoming one.`;
+  if (free < freeFailBytes) return fail('free-space', sentence, 'Free space before you start the controller.');
   return free < wanted ? warn('free-space', sentence, 'Free or add space.') : ok('free-space', sentence);
 }
 

@@ -136,7 +136,7 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
       ? point.term
       : (database.prepare<[number], number>('SELECT term FROM entries WHERE idx = ?').pluck().get(range.last) ?? 0);
   if (range?.first != null && (range.first !== point.index + 1 || range.count !== lastIndex - point.index)) {
-    damage.push(`The log has gaps: of the entries ${point.index + 1} to ${lastIndex}, ${range.count} are there.`);
+    damage.push(`The log has gaps: it contains only ${range.count} of the entries ${point.index + 1} to ${lastIndex}.`);
   }
   if (hardState.commit > lastIndex) {
     damage.push(`The log ends at ${lastIndex}, but entries up to ${hardState.commit} were committed.`);
@@ -145,7 +145,7 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
     damage.push('The log has entries, but the id of its controller is missing.');
   const damagedMark = row('damaged');
   if (damagedMark !== undefined)
-    damage.push(`It was taken out of service when this was found: ${damagedMark.sentence}`);
+    damage.push(`The controller was taken out of service because of this damage: ${damagedMark.sentence}`);
   const incarnation = row('incarnation') ?? 0;
   const removed = row('removed') ?? null;
   const standalone = row('standalone') ?? false;
@@ -285,7 +285,7 @@ function inspectOpen<
   if (integrity !== 'ok') damage.push(`The structure of ${schema.name}.db is damaged: ${String(integrity)}.`);
   const missing = schemaVersion === schema.version ? missingTables(database, schema) : [];
   if (missing.length > 0 && schema.holdsData(database, present)) {
-    damage.push(`${schema.name}.db has lost its table ${missing.join(', ')}.`);
+    damage.push(`${schema.name}.db has lost its ${missing.length === 1 ? 'table' : 'tables'} ${missing.join(', ')}.`);
   }
   const age: SchemaAge = schemaVersion === schema.version ? 'current' : 'older';
   return read(database, { schema: age, schemaVersion, damage });

@@ -119,7 +119,7 @@ export function pendingReset(directory: string): ResetNote | undefined {
   try {
     return noteSchema.parse(JSON.parse(text));
   } catch (error) {
-    throw new QuorateError('damaged', `${path} does not say what a reset was about to do.`, {
+    throw new QuorateError('damaged', `${path}, the marker of an unfinished reset, is damaged.`, {
       remedy: `Keep a copy of ${directory}, delete ${path}, and make the directory blank with \`quorate reset --data-dir ${shellWord(directory)}\`.`,
       cause: error,
     });
@@ -179,7 +179,7 @@ function makeBackupFolder(directory: string, now: number): string {
   if (statSync(backups).dev !== statSync(directory).dev) {
     throw new QuorateError(
       'invalid-config',
-      `${backups} is on another file system: nothing can be moved there whole.`,
+      `${backups} is on another file system, so the files cannot be moved there atomically.`,
       {
         remedy: `Copy ${directory} elsewhere, then reset it with --no-backup.`,
       },

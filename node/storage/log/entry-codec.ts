@@ -41,7 +41,7 @@ function dataOf(entry: Entry): Uint8Array {
 /** Decodes a row. Throws `damaged`, with the index in its details, if the checksum does not match. */
 export function fromRow(row: EntryRow): Entry {
   const [index, term, type, bytes, crc] = row;
-  if (checksumOf(index, term, type, bytes) !== crc) throw damagedEntry(index, 'its checksum does not fit');
+  if (checksumOf(index, term, type, bytes) !== crc) throw damagedEntry(index, 'it does not match its checksum');
   // SQLite returns a Buffer, but the data of an entry is always a plain Uint8Array.
   const data = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   switch (type) {

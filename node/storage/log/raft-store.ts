@@ -152,10 +152,10 @@ export class SqliteRaftStore implements RaftStore {
         bytes += row[3].length;
         if (found.length > 0 && bytes > bytesMax) return found;
         const expected = low + found.length;
-        if (row[0] !== expected) throw damagedEntry(expected, 'it is not there');
+        if (row[0] !== expected) throw damagedEntry(expected, 'it is missing');
         found.push(fromRow(row));
       }
-      if (found.length < end - low) throw damagedEntry(low + found.length, 'it is not there');
+      if (found.length < end - low) throw damagedEntry(low + found.length, 'it is missing');
       return found;
     });
   }
@@ -422,7 +422,7 @@ export class SqliteRaftStore implements RaftStore {
     const through = Math.min(target.index, this.#point.index + rowsMax);
     if (through <= this.#point.index) return this.firstIndex();
     const term = this.term(through);
-    if (term === undefined) throw damagedEntry(through, 'it is not there');
+    if (term === undefined) throw damagedEntry(through, 'it is missing');
     const point = { index: through, term, timeline: target.timeline };
     // A compaction needs no sync: if a power loss undoes it, the log is merely longer.
     this.#withoutSync(() =>
@@ -517,13 +517,13 @@ export class SqliteRaftStore implements RaftStore {
   #readLastIndex(): Index {
     const { first, last } = this.#statements.range.get() ?? { first: null, last: null };
     if (first === null || last === null) return this.#point.index;
-    if (first !== this.#point.index + 1) throw damagedEntry(this.#point.index + 1, 'it is not there');
+    if (first !== this.#point.index + 1) throw damagedEntry(this.#point.index + 1, 'it is missing');
     return last;
   }
 
   #read(index: Index): Entry {
     const row = translate(this.#path, () => this.#statements.one.get(index));
-    if (row === undefined) throw damagedEntry(index, 'it is not there');
+    if (row === undefined) throw damagedEntry(index, 'it is missing');
     return fromRow(row);
   }
 }

@@ -91,10 +91,10 @@ export class StateRows {
     const row = this.#get.get(key);
     if (row === undefined) return undefined;
     if (checksumOf(key, row.value) !== row.crc)
-      throw new QuorateError('damaged', `The ${key} in raft.db is damaged: its checksum does not fit.`);
+      throw new QuorateError('damaged', `The record ${key} in raft.db is damaged: it does not match its checksum.`);
     const parsed = stateSchemas[key].safeParse(JSON.parse(row.value));
     if (!parsed.success)
-      throw new QuorateError('damaged', `The ${key} in raft.db is damaged: it does not have its form.`);
+      throw new QuorateError('damaged', `The record ${key} in raft.db is damaged: its format is not valid.`);
     return parsed.data as StateValue<Key>;
   }
 

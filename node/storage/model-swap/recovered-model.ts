@@ -85,13 +85,16 @@ export function refuseRecovery(
   // `fromRemoved` does not apply to a member that an earlier recovery left behind, because another history has replaced
   // its data.
   if (isRemoved && (!fromRemoved || mark?.leftBehindBy !== undefined))
-    throw new QuorateError('removed', `${nodeId} was removed from its cluster; what it holds may be old.`);
+    throw new QuorateError('removed', `${nodeId} was removed from its cluster; its data may be old.`);
   if (meta === undefined || meta.position.indexType !== 'raft')
-    throw new QuorateError('not-a-member', `${nodeId} holds no model of a cluster.`);
+    throw new QuorateError('not-a-member', `${nodeId} does not have the model of a cluster.`);
   if (!isRemoved && !membersOf(meta.configuration).includes(nodeId))
-    throw new QuorateError('not-a-member', `The model that ${nodeId} holds does not name it as a member.`);
+    throw new QuorateError('not-a-member', `The model of ${nodeId} does not list it as a member.`);
   if (meta.position.index < raft.compactionPoint().index)
-    throw new QuorateError('damaged', `The log does not reach back to the model, which is at ${meta.position.index}.`);
+    throw new QuorateError(
+      'damaged',
+      `The model is at index ${meta.position.index}, but the next entry is not in the log.`,
+    );
 }
 
 export function resultOf(before: ModelMeta, raft: RaftStore): Pick<Recovered, 'lastIndex' | 'uncommittedKept'> {
@@ -148,7 +151,7 @@ async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
     const high = Math.min(applied + batchMax, raft.lastIndex()) + 1;
     const entries = raft.entries(applied + 1, high, batchBytesMax);
     if (entries === undefined || entries.length === 0)
-      throw new QuorateError('damaged', `The log does not reach back to the model, which is at ${applied}.`);
+      throw new QuorateError('damaged', `The model is at index ${applied}, but the next entry is not in the log.`);
     const taken = applySome(copy, entries);
     if (taken.length === 0) return seen;
     for (const id of namedIn(taken)) seen.add(id);

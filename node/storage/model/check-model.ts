@@ -38,7 +38,7 @@ export function readModel(path: string): { readonly sentence: string; readonly w
     const more = bad.length > namedMax ? ` and ${bad.length - namedMax} more` : '';
     return {
       sentence,
-      wrong: [`Entities that are not what they say: ${bad.slice(0, namedMax).join(', ')}${more}.`],
+      wrong: [`Entities whose stored data is not valid: ${bad.slice(0, namedMax).join(', ')}${more}.`],
     };
   } finally {
     database.close();

@@ -18,12 +18,14 @@ function hash(): ModelHash {
     model.meta();
     say({ type: 'ready' });
     Atomics.wait(shared, cell.command, command.wait, readyMaxMs);
-    if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It was not begun.');
+    if (Atomics.load(shared, cell.command) !== command.begin)
+      throw new QuorateError('timeout', 'Hashing the model did not start in time.');
     database.exec('BEGIN');
     const meta = model.meta();
     Atomics.store(shared, cell.begun, 1);
     Atomics.notify(shared, cell.begun);
-    if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It began too late.');
+    if (Atomics.load(shared, cell.command) !== command.begin)
+      throw new QuorateError('timeout', 'Hashing the model started too late.');
     if (meta === undefined) throw new QuorateError('not-a-member');
     giveWay();
     return { position: meta.position, ...modelHashes(untilAbandoned(model)) };
@@ -34,7 +36,8 @@ function hash(): ModelHash {
 
 function untilAbandoned(model: HashedModel): HashedModel {
   const wanted = (): HashedModel => {
-    if (Atomics.load(shared, cell.command) !== command.begin) throw new QuorateError('timeout', 'It was abandoned.');
+    if (Atomics.load(shared, cell.command) !== command.begin)
+      throw new QuorateError('timeout', 'Hashing the model was cancelled.');
     return model;
   };
   return {

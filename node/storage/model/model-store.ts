@@ -170,7 +170,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
 
   appendJournal(row: JournalRow): void {
     if (this.outcomeOf(row.requestId) !== undefined)
-      throw new Error(`the journal holds the request ${row.requestId} already`);
+      throw new Error(`the journal already contains the request ${row.requestId}`);
     this.#gathered += 1;
     this.#requests.add(row.requestId, row.index);
     if (row.type === 'refused') {

@@ -87,7 +87,9 @@ export class BackupFolder {
       else reject(QuorateError.fromWire(message.error));
     };
     const onExit = (): void =>
-      reject(new QuorateError('process-ended', `the process that works in ${this.directory} has ended`));
+      reject(
+        new QuorateError('process-ended', `the helper process for the backup directory ${this.directory} has ended`),
+      );
     child.on('message', onMessage).on('exit', onExit).on('error', reject);
     // A process that could not be started has no IPC channel. It emits `error` instead, which rejects the promise.
     if (child.connected) child.send(request);

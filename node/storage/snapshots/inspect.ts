@@ -138,7 +138,7 @@ function verify(database: Connection, name: string): SnapshotManifest {
   if (version > modelSchema.version) {
     throw new QuorateError(
       'newer-schema',
-      `${name} has schema version ${version}; this version knows up to ${modelSchema.version}.`,
+      `${name} has schema version ${version}; this version supports up to ${modelSchema.version}.`,
     );
   }
   const integrity = database.pragma('integrity_check(1)', { simple: true });
@@ -160,7 +160,7 @@ export function readManifest(database: Connection, name: string): SnapshotManife
   if (format.success && format.data.formatVersion > snapshotFormatVersion) {
     throw new QuorateError(
       'newer-schema',
-      `${name} has format version ${format.data.formatVersion}; this version knows up to ${snapshotFormatVersion}.`,
+      `${name} has format version ${format.data.formatVersion}; this version supports up to ${snapshotFormatVersion}.`,
     );
   }
   const manifest = manifestSchema.safeParse(JSON.parse(row.body));

@@ -57,8 +57,8 @@ export class SnapshotShelf {
   async create(path?: string, origin: SnapshotOrigin = 'manual', sequence?: number): Promise<SnapshotFile> {
     const position = this.#meta()?.position;
     if (position === undefined)
-      throw new QuorateError('invalid-request', 'A blank controller has nothing to make a snapshot of.', {
-        remedy: 'Ask a member.',
+      throw new QuorateError('invalid-request', 'A blank controller has no model, so it cannot create a snapshot.', {
+        remedy: 'Send the request to a member.',
       });
     const { clusterName, nodeId, softwareVersion, now, directory } = this.#options;
     const createdAt = now();

@@ -110,7 +110,7 @@ class FileStaging implements Staging {
     if (this.#receivedBytes !== this.meta.sizeBytes)
       throw new QuorateError(
         'snapshot-invalid',
-        `Of the snapshot, ${this.#receivedBytes} of ${this.meta.sizeBytes} bytes have come.`,
+        `The snapshot is incomplete: ${this.#receivedBytes} of ${this.meta.sizeBytes} bytes were received.`,
       );
     syncFile(this.#path);
     syncFolder(this.#folder);

@@ -56,7 +56,7 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
   try {
     const meta = metaOf(copy);
     if (meta === undefined)
-      throw new QuorateError('invalid-request', 'A blank model has nothing to make a snapshot of.');
+      throw new QuorateError('invalid-request', 'The model is blank, so no snapshot can be created.');
     const manifest: SnapshotManifest = {
       formatVersion: snapshotFormatVersion,
       schemaVersion: schemaVersionOf(copy),

@@ -221,7 +221,7 @@ test('a removed member serves as removed, and begins nothing', async (t) => {
 test('a log without its model, and a model without its log, never serve as a voter', async (t) => {
   const noModel = await member();
   rmSync(join(noModel, 'model.db'));
-  refused(t, decide(noModel), 'damaged', /model before it is gone/);
+  refused(t, decide(noModel), 'damaged', /its model is missing/);
   const noLog = await member();
   rmSync(join(noLog, 'raft.db'));
   refused(t, decide(noLog), 'damaged', /votes are missing/);
@@ -276,7 +276,7 @@ test('the command in a remedy can be pasted, whatever the directory is called', 
   rmSync(join(directory, 'model.db'));
   const outcome = decide(directory);
   const { remedy, found } = outcome.outcome === 'refuse' ? outcome : { remedy: '', found: '' };
-  t.true(found.includes(`${directory} holds a log`), found);
+  t.true(found.includes(`${directory} contains a log`), found);
   const word = `'${directory.replace("'", "'\\''")}'`;
   t.true(remedy.includes(`quorate reset --data-dir ${word}\``), remedy);
   t.is(execFileSync('sh', ['-c', `printf %s ${word}`], { encoding: 'utf8' }), directory);
@@ -326,7 +326,7 @@ test('a standalone controller without its model, or with another one, does not s
   refused(t, decide(noModel, { recover: true }), 'ambiguous-state', /no model to recover/);
   const noRaft = await standalone();
   rmSync(join(noRaft, 'raft.db'));
-  refused(t, decide(noRaft), 'damaged', /but not its owner/);
+  refused(t, decide(noRaft), 'damaged', /but no record of its owner/);
   const put = async (change: object) => {
     const directory = await standalone();
     const meta = inspectDirectory(directory).model.meta;

@@ -6,7 +6,7 @@ import { type StartRule, startRules } from '../../../node/member/start/decide-st
 
 function toRow(rule: StartRule, at: number): string {
   const conditions = Object.entries(rule.when).map(([key, values]) => `${key}: ${values.join(' or ')}`);
-  const when = conditions.length === 0 ? 'whatever is left' : conditions.join('; ');
+  const when = conditions.length === 0 ? 'any other case' : conditions.join('; ');
   const outcome =
     typeof rule.outcome === 'string'
       ? `**${rule.outcome}**`

@@ -12,7 +12,7 @@ test('ending the hashing abandons a prepared thread, and starts none for a waiti
   const waiting = t.throwsAsync(storage.prepareHash(), { message: /stopping/ });
   await storage.endHashing();
   t.false(prepared.begin());
-  await t.throwsAsync(prepared.result, { message: /not begun/ });
+  await t.throwsAsync(prepared.result, { message: /did not start in time/ });
   await waiting;
   storage.close();
 });

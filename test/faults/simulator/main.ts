@@ -15,33 +15,37 @@ const progressEveryMs = 10_000;
 const usage: Usage = {
   command: 'npm run faults simulate',
   purpose:
-    'Runs schedules from seeds, each a world of its own, and checks at every step what must hold; or one of them, in detail.',
+    'Simulates one schedule for each seed, and checks the invariants at every step. With --seed, runs one schedule in detail.',
   examples: [
-    ['--seeds 10000', 'from fresh seeds, on all cores'],
-    ['--seeds 10000 --from 1', 'from these seeds'],
-    ['--minutes 10 --seeds 1000000', 'as many as ten minutes hold'],
-    ['--profile fleet --seeds 100', 'whole controllers with their routers and clients'],
-    ['--seeds 50000 --json > 1.json', 'a long run, in pieces'],
-    ['--sum 1.json 2.json', 'adds up what such runs have written'],
-    ['--seed 42 --trace', 'one world, with everything that happens in it'],
-    ['--seed 42 --minimise', 'and made smaller while it still fails'],
+    ['--seeds 10000', 'run new seeds, on all cores'],
+    ['--seeds 10000 --from 1', 'run the seeds 1 to 10000'],
+    ['--minutes 10 --seeds 1000000', 'stop after ten minutes'],
+    ['--profile fleet --seeds 100', 'simulate whole controllers with their routers and clients'],
+    ['--seeds 50000 --json > 1.json', 'save the summary of one part of a long run'],
+    ['--sum 1.json 2.json', 'add up the saved summaries'],
+    ['--seed 42 --trace', 'run one schedule, and print every event'],
+    ['--seed 42 --minimise', 'reduce a failing schedule while it still fails'],
   ],
 };
 
 const { values, positionals } = readArguments(usage, {
-  seeds: { type: 'string', number: 'whole', default: '1000', describe: 'how many schedules' },
-  from: { type: 'string', number: 'whole', describe: 'the first seed; otherwise made from the time' },
-  jobs: { type: 'string', number: 'whole', describe: 'schedules at a time; otherwise as many as there are cores' },
-  profile: { type: 'string', describe: `one of ${profiles.join(', ')}, core, fleet; otherwise drawn from the seed` },
-  failures: { type: 'string', number: 'whole', default: '5', describe: 'ends after so many' },
-  minutes: { type: 'string', number: 'any', describe: 'ends after so long' },
-  json: { type: 'boolean', default: false, describe: 'for machines' },
-  sum: { type: 'boolean', default: false, describe: 'adds up files that runs with --json have written' },
-  seed: { type: 'string', number: 'whole', describe: 'only this one' },
-  trace: { type: 'boolean', default: false, describe: 'with --seed: tells everything that happens' },
-  minimise: { type: 'boolean', default: false, describe: 'with --seed: makes a failing schedule smaller' },
-  kept: { type: 'string', number: 'whole', describe: 'only this line of failed-schedules.jsonl' },
-  reduce: { type: 'string', describe: 'with --seed: leaves out parts, as --minimise has said' },
+  seeds: { type: 'string', number: 'whole', default: '1000', describe: 'number of schedules' },
+  from: { type: 'string', number: 'whole', describe: 'first seed; by default, derived from the time' },
+  jobs: {
+    type: 'string',
+    number: 'whole',
+    describe: 'number of schedules to run in parallel; by default, one for each core',
+  },
+  profile: { type: 'string', describe: `one of ${profiles.join(', ')}, core, fleet; by default, chosen by the seed` },
+  failures: { type: 'string', number: 'whole', default: '5', describe: 'stop after this many failures' },
+  minutes: { type: 'string', number: 'any', describe: 'stop after this many minutes' },
+  json: { type: 'boolean', default: false, describe: 'print the summary as JSON' },
+  sum: { type: 'boolean', default: false, describe: 'add up the summaries in files that were written with --json' },
+  seed: { type: 'string', number: 'whole', describe: 'run only this seed' },
+  trace: { type: 'boolean', default: false, describe: 'with --seed: print every event' },
+  minimise: { type: 'boolean', default: false, describe: 'with --seed: reduce a failing schedule' },
+  kept: { type: 'string', number: 'whole', describe: 'run only this line of failed-schedules.jsonl' },
+  reduce: { type: 'string', describe: 'with --seed: apply a reduction that --minimise printed' },
 });
 
 function profileNamed(name: string | undefined): World | undefined {
@@ -73,13 +77,13 @@ function reductionOf(text: string): Reduction {
   try {
     return JSON.parse(text);
   } catch {
-    return refuse(usage, '--reduce takes what --minimise has written');
+    return refuse(usage, '--reduce needs the JSON that --minimise printed');
   }
 }
 
 function keptPlan(line: number): Plan {
   const kept = keptSchedules()[line - 1];
-  if (kept === undefined) return refuse(usage, `no schedule is kept in line ${line}`);
+  if (kept === undefined) return refuse(usage, `failed-schedules.jsonl has no line ${line}`);
   console.log(kept.what);
   return kept.plan;
 }
@@ -146,7 +150,7 @@ function summaryIn(path: string): Summary {
   try {
     return JSON.parse(readFileSync(path, 'utf8'));
   } catch {
-    return refuse(usage, `${path} holds no summary that --json has written`);
+    return refuse(usage, `${path} does not contain a summary from --json`);
   }
 }
 

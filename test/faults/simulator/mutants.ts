@@ -19,17 +19,21 @@ const usage: Usage = {
   command: 'npm run faults mutants',
   purpose: 'Applies each deliberate fault to a copy of the compiled code, and runs schedules until a check finds it.',
   examples: [
-    ['', 'all of them'],
-    ['--only snapshot', 'those whose name holds this word'],
+    ['', 'run all mutants'],
+    ['--only snapshot', 'run the mutants whose name contains this word'],
   ],
 };
 
 const values = readOptions(usage, {
-  only: { type: 'string', describe: 'those whose name holds this' },
-  profile: { type: 'string', describe: 'those that need this profile' },
-  seeds: { type: 'string', number: 'whole', default: '50000', describe: 'schedules at most for each' },
-  from: { type: 'string', number: 'whole', default: '1', describe: 'the first seed' },
-  jobs: { type: 'string', number: 'whole', describe: 'mutants at a time; otherwise as many as there are cores' },
+  only: { type: 'string', describe: 'only mutants whose name contains this text' },
+  profile: { type: 'string', describe: 'only mutants that need this profile' },
+  seeds: { type: 'string', number: 'whole', default: '50000', describe: 'maximum number of schedules for each mutant' },
+  from: { type: 'string', number: 'whole', default: '1', describe: 'first seed' },
+  jobs: {
+    type: 'string',
+    number: 'whole',
+    describe: 'number of mutants to run in parallel; by default, one for each core',
+  },
 });
 
 interface Result {
