@@ -195,20 +195,40 @@ export class AuthStore {
   async #lock(): Promise<() => void> {
     const path = join(this.directory, 'auth.lock');
     const deadline = performance.now() + lockMaxMs;
-    for (;;) {
-      try {
-        writeFileSync(path, String(process.pid), { flag: 'wx', mode: secretMode });
-        return () => rmSync(path, { force: true });
-      } catch (error) {
-        if (!(error instanceof Error && 'code' in error && error.code === 'EEXIST')) throw unwritable(path, error);
-      }
-      if (isLeftBehind(path)) rmSync(path, { force: true });
-      else if (performance.now() > deadline)
+    while (!tryLock(path)) {
+      if (performance.now() > deadline)
         throw new QuorateError('overloaded', `another process changes ${this.directory}`, {
           remedy: `Wait for it. If no such command is running: rm ${shellWord(path)}`,
         });
-      else await sleep(lockPollMs);
+      await sleep(lockPollMs);
     }
+    return () => rmSync(path, { force: true });
+  }
+}
+
+/**
+ * Creates the lock file, replacing a stale one. Removing a stale lock needs a lock of its own: otherwise two processes
+ * could both find it stale, and the second would remove the lock that the first has just created.
+ */
+function tryLock(path: string): boolean {
+  if (createLock(path)) return true;
+  const takeover = `${path}.takeover`;
+  if (!isLeftBehind(path) || !tryLock(takeover)) return false;
+  try {
+    if (isLeftBehind(path)) rmSync(path, { force: true });
+  } finally {
+    rmSync(takeover, { force: true });
+  }
+  return createLock(path);
+}
+
+function createLock(path: string): boolean {
+  try {
+    writeFileSync(path, String(process.pid), { flag: 'wx', mode: secretMode });
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'EEXIST')) return false;
+    throw unwritable(path, error);
   }
 }
 
@@ -237,11 +257,24 @@ function unwritable(path: string, error: unknown): QuorateError {
  */
 function isLeftBehind(path: string): boolean {
   try {
-    const pid = Number(readFileSync(path, 'utf8'));
-    if (pid === 0) return Date.now() - statSync(path).mtimeMs > lockMaxMs;
+    const owner = readFileSync(path, 'utf8');
+    if (Number(owner) === 0) return Date.now() - statSync(path).mtimeMs > lockMaxMs;
+    // Read the file again, because the owner may have released the lock to another process before it exited.
+    return hasExited(Number(owner)) && readFileSync(path, 'utf8') === owner;
+  } catch {
+    return false;
+  }
+}
+
+function hasExited(pid: number): boolean {
+  try {
     process.kill(pid, 0);
     return false;
   } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'ESRCH';
+    return hasCode(error, 'ESRCH');
   }
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof Error && 'code' in error && error.code === code;
 }
