@@ -96,7 +96,8 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
 }
 
 export function pressKey(given: State, key: KeyPress): Step<State> {
-  if (isTooSmall(given.size)) return key.name === 'q' ? [given, [{ type: 'quit' }]] : [given, []];
+  if (isTooSmall(given.size))
+    return [given, given.keymap.actionOf(key.name, ['everywhere']) === 'quit' ? [{ type: 'quit' }] : []];
   const state = given.view.flash === null ? given : withView(given, { flash: null });
   const action = state.keymap.actionOf(key.name, contextsOf(state));
   if (state.view.prompt !== null) return inPrompt(state, state.view.prompt, action, key.text);

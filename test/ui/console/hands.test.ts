@@ -168,6 +168,14 @@ test('a file of keys gives actions other keys, and takes theirs away', (t) => {
   t.is(remapped(null, 'keys.yaml').actionOf('j', ['list']), 'down', 'an empty file changes nothing');
 });
 
+test('in a terminal that is too small, the key that the screen names quits', (t) => {
+  const keymap = remapped({ everywhere: { quit: 'x' } }, 'keys.yaml');
+  const state = { ...healthyState(), keymap, size: { columns: 39, rows: 11 } };
+  t.regex(frameOf(state), /\bx\squits/u);
+  t.deepEqual(reduceAll(state, keys('x'))[1], [{ type: 'quit' }]);
+  t.deepEqual(reduceAll(state, keys('q'))[1], []);
+});
+
 test('a file of keys that would leave a key dead or with two meanings is refused, and says where', (t) => {
   const refused = (given: unknown): string => {
     const error = t.throws(() => remapped(given, 'keys.yaml'), { instanceOf: QuorateError });
