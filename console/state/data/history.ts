@@ -28,7 +28,8 @@ const groupOf = (row: EventRow): Group =>
 export function pollHistory(state: State): Step<State> {
   const { history, connection, now } = state;
   const missed = history.pending === 0 && history.readAt !== null && history.readAt < connection.since;
-  if (!mayAsk(state) || !(missed || isDue(history, now))) return [state, []];
+  // A failed read does not advance `readAt`, so it would be repeated without a pause if `missed` alone decided.
+  if (!mayAsk(state) || !((missed && history.error === null) || isDue(history, now))) return [state, []];
   const effects = Object.values(groups).map((kinds) =>
     pollRequest({ verb: 'history.list', params: { kinds: [...kinds], limit: historyRowsMax / 2 } }),
   );
@@ -46,7 +47,9 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
   const rows = events.map((event) => eventRowOf(event, state.now));
   const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? state.now) : 0);
   const history = answered({ ...state.history, keptSince, completeSince }, state.now, historyPollMs);
-  return { ...state, history: withRows(history, rows) };
+  // If the other request of this poll has failed, keep its error and the time of its retry.
+  const { isPartial, error, notBefore } = state.history;
+  return { ...state, history: withRows(isPartial ? { ...history, error, notBefore } : history, rows) };
 }
 
 /** Adds events, which may be in any order. Duplicates are skipped. */

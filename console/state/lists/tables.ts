@@ -152,7 +152,7 @@ export const tables = {
     columns: historyColumns,
     follows: true,
     empty: ({ history: { readAt, error } }: State) =>
-      readAt !== null ? 'The controllers remember nothing yet.' : (error?.message ?? 'Reading ...'),
+      error?.message ?? (readAt === null ? 'Reading ...' : 'No events are recorded yet.'),
   } satisfies Table<HistoryRow>,
   rollout: {
     rows: (state: State) => rolloutRows(state),
@@ -169,7 +169,7 @@ export const tables = {
     columns: incidentColumns,
     follows: true,
     empty: ({ history: { readAt, error } }: State) =>
-      readAt !== null ? 'The controllers remember no incident.' : (error?.message ?? 'Reading ...'),
+      error?.message ?? (readAt === null ? 'Reading ...' : 'No incidents are recorded.'),
   } satisfies Table<Incident>,
   operations: {
     rows: (state: State) => operationsOf(state),

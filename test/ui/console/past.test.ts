@@ -1,13 +1,25 @@
 /** A console that has just started shows the last minutes, which it gets from the controllers. */
 import test from 'ava';
 import { slots } from '../../../console/state/data/series.js';
+import { historyRetryMs } from '../../../console/state/limits.js';
 import { shownRows } from '../../../console/state/lists/rows.js';
 import { reduceAll } from '../../../console/state/reduce.js';
 import { initialState, type State } from '../../../console/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { RecentMetrics } from '../../../node/server/history/recent-metrics.js';
-import { answerOf, clusterEvent, freshState, routerEvent, startAt, stateAfter, statusOf, tick } from './fixtures.js';
+import {
+  answerOf,
+  clusterEvent,
+  freshState,
+  keys,
+  routerEvent,
+  startAt,
+  stateAfter,
+  statusOf,
+  tick,
+} from './fixtures.js';
+import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
 const protocol = { min: 1, max: 6 };
@@ -72,6 +84,43 @@ test('events of the last 15 minutes are listed once, and counted only where none
   );
   t.deepEqual(slots(state.events.perSecond, second - 59, 3), [0, 1, 0]);
   t.deepEqual(slots(withAnswers([offline], true).events.perSecond, second - 9, 3), [null, null, 0]);
+});
+
+const historyRequest = { verb: 'history.list', params: {} } as const;
+const historyRead = answerOf('history.list', historyRequest, { events: [], more: false, keptSince: 0 });
+const historyFailed = {
+  type: 'answer',
+  verb: 'history.list',
+  request: historyRequest,
+  outcome: { ok: false, error: new QuorateError('timeout').toWire() },
+} as const;
+
+function asksForHistory(state: State, now: number): boolean {
+  const [, effects] = reduceAll(state, [{ type: 'status', status: statusOf('n1', { protocol }) }, tick(now)]);
+  return effects.some((effect) => effect.type === 'request' && effect.request.verb === 'history.list');
+}
+
+test('if either request for the history fails, the error is shown and the history is soon read again', (t) => {
+  for (const answers of [
+    [historyFailed, historyRead],
+    [historyRead, historyFailed],
+  ]) {
+    const state = stateAfter(hearing('n1'), tick(startAt), ...answers);
+    t.is(state.history.error?.code, 'timeout');
+    t.notRegex(frameOf(stateAfter(state, ...keys('0'))), /No events? /u);
+    t.notRegex(frameOf(stateAfter(state, ...keys(':', ...'incidents', 'enter'))), /no incident/iu);
+    t.true(asksForHistory(state, startAt + historyRetryMs));
+    t.is(stateAfter(state, tick(startAt + historyRetryMs), historyRead, historyRead).history.error, null);
+  }
+});
+
+test('after a reconnect, the history is read at once, but a failed read is repeated only after a pause', (t) => {
+  const read = stateAfter(hearing('n1'), tick(startAt), historyRead, historyRead, tick(startAt + 1));
+  const back = stateAfter(read, { type: 'connection', up: false }, { type: 'connection', up: true });
+  t.true(asksForHistory(back, startAt + 2));
+  const failed = stateAfter(back, tick(startAt + 2), historyFailed, historyFailed);
+  t.false(asksForHistory(failed, startAt + 3));
+  t.true(asksForHistory(failed, startAt + 2 + historyRetryMs));
 });
 
 test(':incidents lists incidents, and no single events', (t) => {
